@@ -1,6 +1,6 @@
 /** The gates that every automatic action on a guest must pass, in addition to the action's own. Pure. */
 
-import { guestLabel } from '../model/cluster/guest-kind.ts';
+import { guestLabel, guestCommand } from '../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import type { Gate } from '../model/decision.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
@@ -11,10 +11,12 @@ import { impliedDependencyGate, dependencyGate } from './dependencies.ts';
 import { fail, until, waitGate, pass } from './gate.ts';
 import { automaticGates, safetyGates } from './gates.ts';
 import { busyGraceLeftMs } from './health/activity.ts';
+import { fullDiskAdvice, fullDiskOf, fullDiskText } from './health/full-disk.ts';
 import { whyMoveIsFutile } from './health/futile-move.ts';
 import { graceLeftMs, graceOverlapMs, hasJustStarted } from './health/grace.ts';
 import { startGraceLeftMs, usualStartMs } from './health/start-times.ts';
 import { isDenied, unprovenFailureOf } from './health/unproven-checks.ts';
+import { snapshotGate } from './health/update-snapshot.ts';
 import { knownOffline } from './health/verdict.ts';
 import { silentPeerGate } from './nodes/silent-peer.ts';
 import { freshOffReading } from './proof/evidence.ts';
@@ -100,7 +102,7 @@ function busyGate(
   remedy: string,
 ): Gate | null {
   const detail = current === null ? undefined : detailOfCopy(observation, current);
-  const leftMs = busyGraceLeftMs(guest, record, now, detail);
+  const leftMs = busyGraceLeftMs(guest, record, now);
   if (detail?.status !== 'running' || detail.standstill !== undefined || leftMs === 0) return null;
   const left = formatDuration(Math.ceil(leftMs / 1000) * 1000);
   return waitGate(
@@ -152,11 +154,19 @@ export function respondingGuestGate(guestCase: GuestCase): Gate | null {
   const { guest, observation } = guestCase;
   const { current } = guestCase.copies;
   if (current === null || knownOffline(observation, current.cluster, current.node)) return null;
-  const futile = whyMoveIsFutile(guest, current, guestCase);
-  if (futile === null) return null;
   const { name } = guest;
-  const failure = `${futile.probe.probe}: ${futile.probe.reason}`;
   const override = `or run \`proxwarden failover ${name}\` to fail over anyway`;
+  const full = fullDiskOf(observation, current);
+  if (full !== null)
+    return fail(
+      'answers',
+      `${fullDiskText(full)}, and a failover would not fix that`,
+      `${fullDiskAdvice(full)}; if its service does not recover then, run \`${guestCommand(current, 'reboot')}\``,
+    );
+  const held = snapshotGate(guestCase);
+  const futile = whyMoveIsFutile(guest, current, guestCase);
+  if (held !== null || futile === null) return held;
+  const failure = `${futile.probe.probe}: ${futile.probe.reason}`;
   switch (futile.cause) {
     case 'response':
       return fail(

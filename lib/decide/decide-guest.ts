@@ -26,6 +26,7 @@ import { startAfterLostConfigReason } from './health/after-boot.ts';
 import { replacedAddressGate } from './health/futile-move.ts';
 import { withStandby } from './health/grace.ts';
 import { outageFailoverReason } from './health/outages.ts';
+import { snapshotGate } from './health/update-snapshot.ts';
 import {
   decideInPlace,
   fallbackStartReason,
@@ -265,7 +266,7 @@ function moveAfterOutages(guestCase: GuestCase): Decision | null {
   const why = outageFailoverReason(record);
   if (why === null || guest.mode !== 'protect' || failoversWithinDay(record, now).length > 0) return null;
   const gates = allAutomaticGates(guestCase);
-  if (!gates.every(({ ok }) => ok)) return null;
+  if (!gates.every(({ ok }) => ok) || snapshotGate(guestCase) !== null) return null;
   const decision = actionDecision(guestCase, gates);
   return decision.action?.sourceAlive === true && decision.action.fence.length === 0
     ? {

@@ -22,18 +22,18 @@ import { reusableCopies } from './copies/reusable.ts';
 import type { GuestCase } from './decision-input.ts';
 import { fail, waitGate, pass, withRemedy } from './gate.ts';
 import { knownOffline } from './health/verdict.ts';
-import { flappingGate, limitGate, nodeNeedingFence } from './limits.ts';
+import { limitGate, nodeNeedingFence } from './limits.ts';
 import { lockGate } from './lock.ts';
 import { bootOrder } from './nodes/boot-order.ts';
 import { bootGate } from './nodes/booting.ts';
 import { endpointDisagreement } from './nodes/disagreement.ts';
-import { TRIES_BEFORE_BACKOFF, fenceBackoffMs } from './nodes/may-fence.ts';
 import { awaitingConfirmation, oldNodeAdvice } from './nodes/prove-off.ts';
 import { withConfirmation } from './nodes/simulate-confirmation.ts';
 import { whyNotContinueAlone } from './nodes/two-node.ts';
 import { isUnreachableStandalone } from './nodes/unreachable-cluster.ts';
 import { afterCableCheck, failOver } from './remedies/failed-node.ts';
 import { removeHaEntryCommand } from './remedies/ha-entries.ts';
+import { repetitionGates } from './retry.ts';
 import { unknownStopGate } from './unread-tasks.ts';
 
 /** Gates for automatic actions: the inventory's mode, error state, cooldown and limits. */
@@ -77,8 +77,7 @@ export function automaticGates(input: GuestCase): Gate[] {
       ),
     );
   const others = [
-    flappingGate(input),
-    retryGate(input),
+    ...repetitionGates(input, isNodeOffline(input)),
     batteryGate(input),
     bootGate(input) ?? unknownStopGate(input),
   ];
@@ -132,22 +131,6 @@ function possiblyPartitionedNode(input: GuestCase): Target | null {
 
 export function isNodePoweredOff(input: GuestCase): boolean {
   return isNodeOffline(input) && possiblyPartitionedNode(input) === null;
-}
-
-/** Retries failed failovers with an increasing delay, which is shorter if the retry has nothing to stop. */
-function retryGate(input: GuestCase): Gate | null {
-  const { guest, record, now } = input;
-  if (record.undone === null) return null;
-  const { times, at } = record.undone;
-  const pauseMs = fenceBackoffMs(isNodeOffline(input) ? times : times + TRIES_BEFORE_BACKOFF - 1);
-  const waitMs = at + pauseMs - now;
-  // A clock that was set back must not make the pause longer.
-  if (waitMs <= 0 || waitMs > pauseMs) return null;
-  return waitGate(
-    'retry',
-    `${times === 1 ? 'the last failover' : `the last ${times} failovers`} did not succeed; next attempt in ${formatDuration(waitMs)}`,
-    `wait, or run \`proxwarden failover ${guest.name}\``,
-  );
 }
 
 /** Advice on getting a quorate view. If no endpoint is accessible at all, quorum is not the problem. */

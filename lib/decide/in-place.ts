@@ -27,6 +27,7 @@ import { displacedCopy } from './copies/never-ran.ts';
 import { lineOf } from './copies/recorded-copies.ts';
 import type { GuestCase } from './decision-input.ts';
 import { adviceOf, blockingGate, stopAt, stoppingGate, withRemedy } from './gate.ts';
+import { fullDiskOf } from './health/full-disk.ts';
 import { unexpectedResponse } from './health/responses.ts';
 import { fullStorageText } from './health/stalled-vm.ts';
 import { knownOffline } from './health/verdict.ts';
@@ -151,7 +152,10 @@ function startAdvice({ guest }: GuestCase, copy: Copy, detail: GuestDetail): InP
   };
 }
 
-function rebootAdvice({ guest }: GuestCase, copy: Copy, futileMove: Gate | null): InPlaceAdvice {
+function rebootAdvice({ guest, observation }: GuestCase, copy: Copy, futileMove: Gate | null): InPlaceAdvice {
+  // A service may not start again on a full disk.
+  if (futileMove?.flip != null && fullDiskOf(observation, copy) !== null)
+    return { cause: futileMove.evidence, steps: futileMove.flip };
   const otherwise = futileMove?.flip ?? `run \`proxwarden failover ${guest.name}\``;
   return {
     cause: futileMove?.evidence ?? null,
@@ -163,7 +167,7 @@ function forbidsManualFailover(gate: Gate): boolean {
   return !gate.ok && gate.waits !== true && ruleOf(gate).allowsManualFailover !== true;
 }
 
-function startError(detail: GuestDetail): string | null {
+export function startError(detail: GuestDetail | undefined): string | null {
   const lastTask = knownTask(detail);
   if (lastTask?.error === undefined || !isTask(lastTask, 'start')) return null;
   return `Proxmox VE could not start it (${plainText(lastTask.error, 200)})`;

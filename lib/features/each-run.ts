@@ -1,6 +1,7 @@
 /** The housekeeping of check-and-failover, in order: the tasks of the core and those of the features. */
 
 import { CORE_TASKS, type HousekeepingTask } from '../cli/run/housekeeping.ts';
+import { recheckSlowGuests } from '../cli/run/recheck-slow.ts';
 import { hostOf } from '../tell/notify/send-alerts.ts';
 import { runDailyCheck } from './doctor/cli/daily-check.ts';
 import { cleanUpInterruptedDrills } from './drill/act/cleanup.ts';
@@ -54,4 +55,6 @@ export const HOUSEKEEPING: readonly HousekeepingTask[] = [
     run: async (session, run) => (await startDueStandbyRefresh(session, run)) ?? startDueDrill(session, run),
   },
   { name: 'update the datacenter notes', needs: ['all guests'], runsInBootHold: true, run: updateNotes },
+  // Last, because a single run waits for it.
+  { name: 'recheck slow guests', needs: [], run: recheckSlowGuests },
 ];

@@ -17,6 +17,7 @@ const RULES = {
   down: { item: 'guest-down', subject: 'guest', inStatus: 'top', seenIn: 'state' },
   again: { item: 'flapping', subject: 'guest', inStatus: 'top', seenIn: 'state' },
   duplicate: { item: 'duplicate-mac', subject: 'guest', inStatus: 'top', seenIn: 'copies' },
+  slow: { item: 'slow', subject: 'guest', inStatus: 'own-line', seenIn: 'state' },
   'stopped-by-hand': { item: 'stopped-manually', subject: 'guest', inStatus: 'own-line', seenIn: 'state' },
   uncopied: { item: 'backup-not-copied', subject: 'guest', inStatus: 'top', seenIn: 'state' },
   unsaved: { item: 'no-backups', subject: 'guest', inStatus: 'top', seenIn: 'state' },

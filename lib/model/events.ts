@@ -189,7 +189,7 @@ export type Event =
       readonly uncountedMs?: number | undefined;
       readonly lostMs: number | null;
       readonly backupAt?: number | null;
-      readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'followUp'> & Arrival;
+      readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'isUnverified' | 'followUp'> & Arrival;
     }
   | {
       readonly kind: 'reconciled';

@@ -156,6 +156,12 @@ export const Operation = z.object({
      */
     ownBackup: z.string().optional(),
     whole: z.string().optional(),
+    /** For an automatic move of a guest that was not running: a checksum of its settings at the time of `ownBackup`. */
+    backedUpConfig: z.string().optional(),
+    /** An earlier failover has created `ownBackup`. */
+    isBackupReused: z.literal(true).optional(),
+    /** The labels of the checks that were denied access before the operation; absent: not known. */
+    denied: z.array(z.string()).optional(),
     /** Replaces the action's list, because another backup may have been restored. */
     hostSettings: z.array(HostSetting).optional(),
     /** The kept archive of the original that a failback overwrites, and the task that created it. */

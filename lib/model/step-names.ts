@@ -1,7 +1,7 @@
 /** How steps and operations are displayed. Journals and JSON keep the stored names, which later runs look for. */
 
 import type { Operation } from './operation.ts';
-import { isWarning } from './step-note.ts';
+import { isWarning, unverifiedNotes } from './step-note.ts';
 
 /** Labels by stored name. A step that is not listed is displayed under its stored name. */
 export const STEP_LABELS: ReadonlyMap<string, string> = new Map(
@@ -96,6 +96,8 @@ export interface Ending {
   readonly statusLabel: string;
   /** The notes of the steps that have ended with one. */
   readonly warnings?: readonly string[];
+  /** The guest runs, but has not passed its checks. */
+  readonly isUnverified?: boolean | undefined;
   /** How long the guest had been up again. */
   readonly upForMs?: number;
   /** The guest had been reported as down. */
@@ -118,6 +120,7 @@ export function endingOf(op: Operation): Ending {
   return {
     statusLabel: statusLabel(op),
     warnings: op.steps.filter(isWarning).map(({ note }) => note),
+    isUnverified: unverifiedNotes(op.steps).length > 0,
     upForMs: op.endedAt === null ? 0 : op.endedAt - (op.data.verifiedAt ?? op.endedAt),
     wasDown: op.data.downSince !== undefined,
     isPlanned: op.action?.mode === 'planned' && !hasLostSource,

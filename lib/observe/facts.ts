@@ -23,6 +23,7 @@ const CLUSTER: Lifetimes<ClusterView> = {
   powerTasks: 'fact',
   unreadTasks: 'fact',
   dumps: 'fact',
+  snapshots: 'fact',
   outdated: 'fact',
   silentConfigs: 'fact',
   hasQdevice: 'fact',

@@ -4,6 +4,7 @@ import { chooseBackup } from '../../decide/backups/choose.ts';
 import { backupListProblem } from '../../decide/backups/fresh-backup.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { stopCopyByPower } from '../../decide/remedies/running-node.ts';
+import { guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { BlockedError, messageOf, ProxwardenError, isResumable } from '../../util/errors.ts';
 import { shellWord } from '../../util/text.ts';
@@ -23,7 +24,7 @@ export async function withLastBackupAdvice(
   error: unknown,
   failed: 'stop' | 'backup',
 ): Promise<unknown> {
-  const { apis, guest, inventory, runtime, signal, state } = context;
+  const { op, apis, guest, inventory, runtime, signal, state } = context;
   if (isResumable(error, context) || !(error instanceof ProxwardenError)) return error;
   if (error instanceof BlockedError || mode === 'planned') return error;
   const responds = await apis.get(from.cluster)?.nodeAnswers(from.node, { signal, timeoutMs: 3_000 });
@@ -33,7 +34,11 @@ export async function withLastBackupAdvice(
   const macs = knownMacs(guest, from, observation, state.read().containers[guest.name]);
   const { chosen, tooOld } = chooseBackup(observation.backups, { guest, current: from, macs, now });
   const backup = chosen ?? tooOld;
-  const lead = `${messageOf(error)}; ${from.node} is online, so restoring an older backup requires your confirmation`;
+  const isStopped = failed === 'backup' && !op.data.weStopped;
+  const then = isStopped
+    ? `\`${guestCommand(from, 'start')}\` on ${from.node}`
+    : `\`proxwarden failover ${guest.name}\``;
+  const lead = `${messageOf(error)}. Fix that first, then run ${then}. ${from.node} is online, so restoring an older backup requires your confirmation`;
   if (backup === null)
     return new ActionRequiredError(
       `${lead}, but ${backupListProblem(observation, guest, from) === null ? 'there is no usable backup' : 'the backups cannot be listed'}`,
@@ -47,7 +52,7 @@ export async function withLastBackupAdvice(
   const advice =
     failed === 'backup' ? `run \`${accept}\`` : chosen === null ? `${off}, then run \`${accept}\`` : off;
   return new ActionRequiredError(
-    `${lead}. The latest backup, ${backup.volid}, is ${formatDuration(age)} old. To use it, ${advice}`,
+    `${lead}. The latest backup, ${backup.volid}, is ${formatDuration(age)} old. If you cannot fix the cause, ${advice}`,
     { cause: error },
   );
 }

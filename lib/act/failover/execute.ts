@@ -87,6 +87,7 @@ export async function beginOperation(
     ...reasonsToJournal(decision),
     ...(autostart === undefined ? {} : { autostart }),
     detectedAt: record.firstFailureAt,
+    denied: record.denied ?? [],
     ...(record.downSince === null ? {} : { downSince: record.downSince }),
     ...uncountedTime(record),
     inPlace: kind === 'failover' ? null : decision.current,

@@ -35,6 +35,7 @@ import type { ActContext } from '../operation/context.ts';
 import { recordServiceUp } from '../operation/end.ts';
 import { runHooks } from '../operation/hooks.ts';
 import { CancelledError, causeToError, type OperationOutcome } from '../operation/outcome.ts';
+import { whySpared } from '../operation/recheck.ts';
 import { repeating } from '../operation/repeat-reads.ts';
 import { acquireRestoreSlot } from '../operation/restore-slot.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
@@ -143,6 +144,7 @@ export async function runFailover(
   try {
     await archiveOriginal(context, action);
     await waitForBackupSlot(context, action, () => preflight(context, action));
+    await assertStillFailing(context, action);
     for (const step of preparationSteps(context, action, (proven) => (isOff ||= proven))) {
       // Checked after journaling: a new pause or maintenance cancels the operation only while a rollback is still
       // harmless.
@@ -225,6 +227,22 @@ function replicaNotes({ state }: OperationContext, { from, backupAt }: FailoverA
   const text =
     backupAt === null ? null : newerReplicaText(rememberedReplicas(state.read(), from), from, backupAt);
   return text === null ? [] : [text];
+}
+
+/** A failed restart ends with a recheck. If the move follows within this time, the preflight's checks are enough. */
+const JUST_RECHECKED_MS = 20_000;
+
+/** Throws CancelledError if an automatic failover is about to stop a guest that is only slow. */
+async function assertStillFailing(
+  context: OperationContext,
+  { mode, sourceAlive, from }: FailoverAction,
+): Promise<void> {
+  if (mode !== 'automatic' || !sourceAlive || isPastSafeRollback(context.op)) return;
+  const { restartedAt = null, recheck } = context.state.read().containers[context.op.container] ?? {};
+  if (restartedAt !== null && Math.abs(context.runtime.clock.now() - (recheck?.at ?? 0)) < JUST_RECHECKED_MS)
+    return;
+  const why = (await readStatus(context, from))?.status === 'stopped' ? null : await whySpared(context);
+  if (why !== null) throw new CancelledError(why);
 }
 
 /** Throws CancelledError if ProxWarden is paused or the guest is in maintenance. */

@@ -24,6 +24,7 @@ import { gatedStart, stopGate, type StartGateInput } from '../copy/start/start-g
 import { retryWhileNodeBoots, waitForHigherPriority } from '../copy/start/start-order.ts';
 import { verifyCopy } from '../copy/start/verify.ts';
 import { UnexpectedResponseError, type OperationOutcome } from '../operation/outcome.ts';
+import { whySpared } from '../operation/recheck.ts';
 import { lostQuorum, quorateApi, runStep, type OperationContext, type Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
 import { stopSource } from '../original/source.ts';
@@ -58,6 +59,9 @@ export async function runInPlace(
     await waitForBootOrder(context);
     await waitForDependencies(context);
   }
+  const isUntouched = kind === 'restart' && op.steps.every(({ task }) => task === null) && !op.data.weStopped;
+  const spared = isUntouched ? await whySpared(context) : null;
+  if (spared !== null) return { status: 'cancelled', text: spared, calledOff: true };
   // A pause or maintenance cancels the operation only until its first step is journaled. After that, a guest that was
   // stopped must be started again first.
   const suspension =

@@ -8,6 +8,7 @@ import { isBareVm } from '../../decide/copies/half-restored.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
 import { fenceForOperation } from '../../decide/remedies/lost-node.ts';
+import { repairAdvice, TRIES_BEFORE_ALERT } from '../../decide/retry.ts';
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
@@ -16,7 +17,7 @@ import { plannedSource } from '../../model/copies/copy-source.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
-import { beginRollback, hasBegun, stepsAt, hasTakenOver } from '../../model/phase.ts';
+import { beginRollback, hasBegun, stepsAt, hasTakenOver, isRollbackOfFailure } from '../../model/phase.ts';
 import { advice, hintOf, nextStep, type AdvicePart } from '../../model/remedy.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import type { StepNote } from '../../model/step-note.ts';
@@ -159,7 +160,17 @@ export async function rollBack(
   if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)
     return { status: 'error', whileAlive: true, text: `${text}; ${failsEverywhereAdvice(context)}` };
   if (cause instanceof ActionRequiredError) return { status: 'error', whileAlive: true, text };
-  return { status: 'cancelled', text, ...nextStep(hintOf(cause)) };
+  const tries = (context.state.read().containers[op.container]?.undone?.times ?? 0) + 1;
+  const keepsFailing =
+    action.mode === 'automatic' &&
+    action.sourceAlive &&
+    tries >= TRIES_BEFORE_ALERT &&
+    isRollbackOfFailure(op);
+  return {
+    status: 'cancelled',
+    text,
+    ...nextStep(hintOf(cause) ?? (keepsFailing ? repairAdvice(op.container) : null)),
+  };
 }
 
 /** Whether a node that has not responded is still a member of its cluster, and so only slow. */

@@ -75,7 +75,7 @@ export async function recordServiceUp(
     { shallow: true },
   );
   const cost = { ...failoverCost({ ...op, status: 'done' }), backupAt: op.data.backupAt };
-  const { isPlanned, failedNode } = endingOf(op);
+  const { isPlanned, failedNode, isUnverified } = endingOf(op);
   reporter.report({
     kind: 'answers',
     operation: op.id,
@@ -83,7 +83,7 @@ export async function recordServiceUp(
     text,
     ...cost,
     ...arrivalOf(op),
-    [INTERNAL]: { isPlanned, failedNode, followUp, ...arrival },
+    [INTERNAL]: { isPlanned, failedNode, isUnverified, followUp, ...arrival },
   });
 }
 
@@ -100,6 +100,8 @@ export function arrivalOf(op: Operation): { failback: true | undefined; node?: s
 /** Whether a failover failed, or incurred a stop or a restore without moving the guest. */
 function wasUnsuccessful(op: Operation): boolean {
   const { kind, status, data } = op;
+  // No copy has run, so the guest is where it was.
+  if (kind === 'failover' && status === 'error') return !hasBegun(op, 'verify');
   return (
     kind === 'failover' &&
     (status === 'cancelled' || status === 'failed') &&
@@ -113,7 +115,7 @@ function recordAfterOutcome(
 ): GuestState {
   const { status, text, whileAlive, isDown = false } = outcome;
   const record = { ...before };
-  if (wasUnsuccessful(op)) record.undone = { times: (before.undone?.times ?? 0) + 1, at: now };
+  if (wasUnsuccessful(op)) record.undone = { times: (before.undone?.times ?? 0) + 1, at: now, why: text };
   if (outcome.calledOff === true) record.calledOff = (before.calledOff ?? 0) + 1;
   else delete record.calledOff;
   if (status === 'error') {

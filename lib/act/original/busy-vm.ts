@@ -3,14 +3,14 @@
  * it. In that state it neither serves clients nor responds to a shutdown request.
  */
 
-import { BUSY_BYTES_PER_SECOND } from '../../decide/health/activity.ts';
+import { BUSY_BYTES_PER_SECOND, isUpdateRate } from '../../decide/health/activity.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { updateLimitMs } from '../../model/inventory/update-limit.ts';
 import { FailedError } from '../../util/errors.ts';
 import { formatDuration } from '../../util/units.ts';
-import { probeOnce } from '../copy/start/verify.ts';
+import { recheck } from '../operation/recheck.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 const POLL_INTERVAL_MS = 30_000;
@@ -29,12 +29,14 @@ export async function waitUntilVmIdle(
   const api = await quorateApi(context, cluster);
   // The time for which the restart has already waited for this guest counts too.
   const since = context.state.read().containers[op.container]?.activity?.busy?.since ?? before.readAt;
-  const limitMs = op.action?.mode === 'by-hand' ? guest.rebootGraceMs : updateLimitMs(guest, before);
   for (let last = before; ;) {
     const now = await api.guestDetail(node, vmid, { signal });
-    const rate = ((now.diskBytes ?? 0) - (last.diskBytes ?? 0)) / Math.max(now.readAt - last.readAt, 1);
-    if (rate * 1000 < BUSY_BYTES_PER_SECOND || now.readAt - since >= limitMs) return;
-    if (probesPass(guest, await probeOnce(context)))
+    const rate =
+      (((now.diskBytes ?? 0) - (last.diskBytes ?? 0)) / Math.max(now.readAt - last.readAt, 1)) * 1000;
+    const isUpdating = op.action?.mode !== 'by-hand' && isUpdateRate(rate, now);
+    const limitMs = isUpdating ? updateLimitMs(guest) : guest.rebootGraceMs;
+    if (rate < BUSY_BYTES_PER_SECOND || now.readAt - since >= limitMs) return;
+    if (probesPass(guest, await recheck(context)))
       throw new FailedError(
         `${guestLabel(now)} on ${node} passes its checks again, so it was not powered off`,
       );

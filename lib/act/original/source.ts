@@ -20,14 +20,15 @@ import {
 } from '../../util/errors.ts';
 import { isBackupBusyError, SHORT_WAIT_MINUTES, waitForLateBackup } from '../backup/backup-queue.ts';
 import { ensureBackupPossible } from '../backup/before-stop.ts';
+import { configChecksum, earlierBackup } from '../backup/earlier-backup.ts';
 import { withLastBackupAdvice } from '../backup/last-backup-advice.ts';
 import { createBackup } from '../backup/vzdump.ts';
 import { copiesAbandonedBy } from '../copy/abandoned.ts';
 import { gatedStart, stopGate, HiddenClusterError } from '../copy/start/start-gate.ts';
-import { probeOnce } from '../copy/start/verify.ts';
 import { assertSameGuest } from '../operation/current-copy.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { MissingEvidenceError } from '../operation/read-watch.ts';
+import { probeOnce } from '../operation/recheck.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
 import { clearInterruptedBackup } from './backup-lock.ts';
@@ -208,7 +209,11 @@ export async function backUpSource(
     lockWaitMinutes: SHORT_WAIT_MINUTES,
   } as const;
   try {
-    const made = await createBackup(context, record, what);
+    if (action.mode === 'automatic' && !op.data.weStopped)
+      op.data.backedUpConfig ??= await configChecksum(context, action);
+    const earlier = record.task === null ? await earlierBackup(context, action) : null;
+    const made = earlier ?? (await createBackup(context, record, what));
+    op.data.isBackupReused = earlier === null ? undefined : true;
     op.data.volid = made.volid;
     op.data.ownBackup = made.volid;
     op.data.backupAt = made.at;
@@ -220,6 +225,8 @@ export async function backUpSource(
       );
     throw await withLastBackupAdvice(context, action, error, 'backup');
   }
+  if (op.data.isBackupReused === true)
+    return `${op.data.volid} is used again, because ${guestLabel(action.from)} has not run since`;
   const but = context.guest.failover.acceptLoss.length > 0 ? ' except what failover.acceptLoss allows' : '';
   return `${op.data.volid}, no data loss${but}`;
 }

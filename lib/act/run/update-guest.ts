@@ -8,10 +8,16 @@ import { isAlreadyCounted } from '../../decide/health/check-intervals.ts';
 import { updateCounts } from '../../decide/health/counts.ts';
 import { externalFailure } from '../../decide/health/external-failure.ts';
 import { failureKind } from '../../decide/health/grace.ts';
+import { addressesPassedAt } from '../../decide/health/last-addresses.ts';
 import { updateOutages } from '../../decide/health/outages.ts';
 import { withoutEndedOutage } from '../../decide/health/second-outage.ts';
 import { runningSince, updateStartHistory } from '../../decide/health/start-times.ts';
-import { isDenied, passedChecks, unprovenFailureOf } from '../../decide/health/unproven-checks.ts';
+import {
+  isDenied,
+  passedChecks,
+  unprovenFailureOf,
+  deniedChecks,
+} from '../../decide/health/unproven-checks.ts';
 import { otherInstance } from '../../decide/instances.ts';
 import { isEarlierRelease, otherReleases } from '../../decide/releases.ts';
 import { hasRecentStandby } from '../../decide/standby/lag.ts';
@@ -54,7 +60,10 @@ export function refreshedRecord(
     record.current.epoch > (state.containers[guest.name]?.current?.epoch ?? Infinity)
   )
     record.lastFailoverAt = record.current.since;
-  record.passed = passedChecks(guest, record, observation.probes[guest.name] ?? []);
+  const probes = observation.probes[guest.name] ?? [];
+  record.passed = passedChecks(guest, record, probes);
+  record.denied = deniedChecks(record, probes);
+  record.passedAt = addressesPassedAt(record, probes);
   return record;
 }
 

@@ -16,8 +16,8 @@ export interface SeriesRun {
   readonly markActed: () => void;
   /** A later run has acted, so this one's observation is outdated. */
   readonly isOvertaken: () => boolean;
-  /** Runs `work` beside this run and the later ones, unless it is running already. A single run starts nothing. */
-  readonly background: (name: string, work: BackgroundWork) => void;
+  /** Runs `work` beside this run and the later ones, unless it is running already. False: a single run starts nothing. */
+  readonly background: (name: string, work: BackgroundWork) => boolean;
 }
 
 /** Its signal aborts at the end of the series. */
@@ -46,7 +46,7 @@ export function singleRun(): SeriesRun {
     busyTasks: new Set(),
     markActed: () => undefined,
     isOvertaken: () => false,
-    background: () => undefined,
+    background: () => false,
   };
 }
 
@@ -98,7 +98,10 @@ export class Series {
       busyTasks: this.#busyTasks,
       markActed: () => void (this.#lastActed = number),
       isOvertaken: () => this.#lastActed > number,
-      background: (name, work) => this.background(name, work),
+      background: (name, work) => {
+        this.background(name, work);
+        return true;
+      },
     };
     const result: Promise<IterationResult> = run(seriesRun)
       .catch((error: unknown) => ({ code: this.#fail(error) }))

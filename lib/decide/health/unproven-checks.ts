@@ -47,16 +47,30 @@ export function isDenied({ httpStatus, isNameRefused }: ProbeResult): boolean {
   return httpStatus === 401 || httpStatus === 403 || isNameRefused === true;
 }
 
-/** A failed check that has never passed or is denied access, if only such checks make the guest fail; otherwise null. */
+/** The value of `denied` after these results. A check without a response keeps its entry. */
+export function deniedChecks(
+  { denied = [] }: Pick<GuestState, 'denied'>,
+  probes: readonly ProbeResult[],
+): string[] | undefined {
+  const still = probes.filter((p) => (p.ok || p.said !== undefined ? isDenied(p) : denied.includes(p.probe)));
+  return still.length === 0 ? undefined : still.map(({ probe }) => probe);
+}
+
+/**
+ * A failed check that has never passed or is denied access, if only such checks make the guest fail; otherwise null.
+ * `deniedBefore`: after an operation, only these checks may be denied, since it has caused any other denial.
+ */
 export function unprovenFailure(
   { checks, require }: Checked,
   record: CheckRecord | undefined,
   probes: readonly ProbeResult[],
+  deniedBefore?: readonly string[],
 ): ProbeResult | null {
   if (require === 'any' && probes.some(({ ok }) => ok)) return null;
   const failed = probes.filter(({ ok }) => !ok);
   const isProven = (result: ProbeResult): boolean =>
-    !isDenied(result) && checks.some((check) => check.label === result.probe && hasPassed(check, record));
+    !(isDenied(result) && (deniedBefore?.includes(result.probe) ?? true)) &&
+    checks.some((check) => check.label === result.probe && hasPassed(check, record));
   if (failed.some((result) => result.unknown !== true && isProven(result))) return null;
   return failed.find((result) => !isProven(result)) ?? null;
 }

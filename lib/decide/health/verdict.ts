@@ -1,6 +1,7 @@
 /** Determines a guest's health in one run. A failure seen by a single observer is never enough. Pure. */
 
 import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
@@ -16,8 +17,10 @@ import { endpointDisagreement } from '../nodes/disagreement.ts';
 import { rebootGraceUntil, type NodeStopInput } from '../nodes/shutdown.ts';
 import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
 import { hasBootEndedStop, wasStoppedForPowerCut } from './after-boot.ts';
+import { fullDiskOf, fullDiskText } from './full-disk.ts';
 import { recordedManualStop, manualStopReason } from './manual-stop.ts';
 import { migrationVerdict } from './migration.ts';
+import { currentSlowness, mayBeSlow, slownessText } from './slow.ts';
 import { stallReason } from './stalled-vm.ts';
 
 /** The state of the ProxWarden host's network in this run, as far as it concerns one cluster. */
@@ -150,7 +153,8 @@ interface Failure {
 /** Whether the failure lies with the observer, is intended, or is an outage of the service or of its node. */
 function failingVerdict(failure: Failure, current: Copy | null, known: VerdictState): Verdict {
   const { guest, observation, probes, run } = failure;
-  const stall = stallReason(observation, current);
+  const full = fullDiskOf(observation, current);
+  const stall = full === null ? stallReason(observation, current) : fullDiskText(full);
   const failed = `${stall === null ? '' : `${stall}; `}${failReason(guest, probes)}`;
   const doubt = whyObserverIsInDoubt(failure, current);
   if (doubt !== null) return doubted(failed, doubt);
@@ -166,11 +170,27 @@ function failingVerdict(failure: Failure, current: Copy | null, known: VerdictSt
     intentionalStopVerdict(guest, observation, current, known) ?? migrationVerdict(observation, current);
   if (intended !== null) return intended;
   if (!knownOffline(observation, current.cluster, current.node))
-    return verdictOnOnlineNode(failure, current, `${duringBackup(observation, current)}${failed}`);
+    return (
+      slowVerdict(failure, current, known) ??
+      verdictOnOnlineNode(failure, current, `${duringBackup(observation, current)}${failed}`)
+    );
   if (isUnreachableStandalone(view))
     return { kind: 'unhealthy', reason: `stand-alone node ${current.node} does not respond; ${failed}` };
   const reason = `node ${current.node} is offline; ${failed}`;
   return { kind: 'unhealthy', reason, [INTERNAL]: { offlineNode: current.node } };
+}
+
+/** Null unless a recheck has shown that the timeouts of a running guest are no failure. */
+function slowVerdict(
+  { guest, observation, probes }: Failure,
+  current: Copy,
+  { record }: VerdictState,
+): Verdict | null {
+  const slow = currentSlowness(record, observation.at);
+  if (slow === undefined || !mayBeSlow(guest, probes) || isStopped(observation, current)) return null;
+  return apiResponds(observation.clusters[current.cluster], current.node)
+    ? { kind: 'healthy', reason: `slow: ${slownessText(slow)}` }
+    : null;
 }
 
 /** A backup freezes or slows down its guest, which the owner would not suspect. */

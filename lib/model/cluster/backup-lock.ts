@@ -9,6 +9,8 @@ export interface Snapshot {
   readonly name: string;
   /** The snapshot is being created or removed, or that action was interrupted. */
   readonly isUnfinished: boolean;
+  /** When it was taken, by its node's clock; undefined: not reported. */
+  readonly at?: number | undefined;
 }
 
 /** Whether a backup may have set this lock. A backup in snapshot mode sets all three in turn. */

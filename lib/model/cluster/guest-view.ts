@@ -22,10 +22,14 @@ export const GuestView = z.object({
   memUsed: z.number().nullish(),
   /** Bytes in use on the guest's root disk, as its node last reported; null or undefined: not reported. */
   diskUsed: z.number().nullish(),
-  /** How many cores the guest keeps busy. This and the next are absent unless it is listed as running. */
+  /** The size of a container's root disk. This and the next three are absent unless it is listed as running. */
+  diskSize: z.number().optional(),
+  /** How many cores the guest keeps busy. */
   cpuCores: z.number().optional(),
   /** Bytes that the guest has transferred since its start, on its disks and its network. */
   ioBytes: z.number().optional(),
+  /** The part of `ioBytes` that is from its disks. */
+  diskBytes: z.number().optional(),
 });
 export type GuestView = Immutable<z.infer<typeof GuestView>>;
 

@@ -12,6 +12,7 @@ import { Copy, Verdict } from '../decision.ts';
 import { Activity } from './activity.ts';
 import { NightlyRecord, UnsavedRecord } from './nightly.ts';
 import { Outage } from './outage.ts';
+import { Recheck } from './recheck.ts';
 import { StartHistory } from './start-history.ts';
 import { Streak } from './streak.ts';
 
@@ -55,6 +56,11 @@ export const StoredGuestState = z.object({
   starts: StartHistory.optional(),
   /** Fingerprints of the checks that have ever passed; absent: all of them, if the guest has been healthy. */
   passed: z.array(z.string()).optional(),
+  /** The labels of the checks whose last response was a denial; absent: none. */
+  denied: z.array(z.string()).optional(),
+  /** By label: the address at which a check by name has last passed. */
+  passedAt: z.record(z.string(), z.string()).optional(),
+  recheck: Recheck.optional(),
   activity: Activity.optional(),
   /** When the outage began, including inconclusive runs; null: the service responds, or is meant to be down. */
   firstFailureAt: z.number().nullable(),
@@ -94,8 +100,11 @@ export const StoredGuestState = z.object({
       whileAlive: z.literal(true).optional(),
     })
     .nullable(),
-  /** How many consecutive failovers failed and were rolled back, and when the last one ended; null: none. */
-  undone: z.object({ times: z.number().int(), at: z.number() }).nullable().default(null),
+  /** How many consecutive failovers failed and were rolled back, and when and why the last one ended; null: none. */
+  undone: z
+    .object({ times: z.number().int(), at: z.number(), why: z.string().optional() })
+    .nullable()
+    .default(null),
   current: Copy.nullable(),
   /** Read it with `missedBy()`, which also works after an earlier version has dropped it. */
   missedBy: MissedBy.optional(),

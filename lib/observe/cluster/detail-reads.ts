@@ -17,6 +17,7 @@ import { readTargetPaths, settingsToLookUp } from './host-paths.ts';
 import { readMigrations } from './migrations.ts';
 import { readOfflineMacs } from './offline-configs.ts';
 import { readReportedAddresses } from './reported-addresses.ts';
+import { readSnapshots } from './snapshots.ts';
 import {
   readBootTimes,
   withGuestDetails,
@@ -109,7 +110,12 @@ async function withPlannedReads(
     readPowerTasks(view, new Set(pair === undefined ? plan.failing.get(name) : [pair.node]), deps),
     versions,
     readBootTimes(view, deps),
-    ...(backups === false ? [] : [readRunningBackups(view, new Set(plan.moving.get(name)), deps)]),
+    ...(backups === false
+      ? []
+      : [
+          readRunningBackups(view, new Set(plan.moving.get(name)), deps),
+          readSnapshots(view, plan.assessments, state, deps),
+        ]),
     ...(isDue
       ? [
           readPrivileges(view, versions, deps),

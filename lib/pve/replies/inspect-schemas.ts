@@ -12,7 +12,9 @@ export const VzdumpDefaultsReply = z.looseObject({ 'exclude-path': excludePath }
 /** A backup; without notes the field is missing, or empty. */
 export const VolumeReply = z.looseObject({ notes: omitted(text, '') });
 
-export const SnapshotsReply = listOf(z.looseObject({ name: label, snapstate: omitted(text) }));
+export const SnapshotsReply = listOf(
+  z.looseObject({ name: label, snapstate: omitted(text), snaptime: lenient(number) }),
+);
 
 /** `/nodes/N/status`, seconds. */
 export const UptimeReply = z.looseObject({ uptime: number });

@@ -56,6 +56,7 @@ const ResourceGuest = z.object({
   maxmem: lenient(number),
   mem: lenient(number),
   disk: lenient(number),
+  maxdisk: lenient(number),
   /** A share of `maxcpu`. */
   cpu: lenient(number),
   maxcpu: lenient(number),

@@ -117,15 +117,16 @@ export function resourcesFrom(reply: z.infer<typeof ResourcesReply>): {
 
 type GuestResource = Extract<z.infer<typeof ResourcesReply>[number], { readonly vmid: number }>;
 
-function loadOf(entry: GuestResource): Pick<GuestView, 'cpuCores' | 'ioBytes'> {
-  const { status, cpu, maxcpu, diskread, diskwrite, netin, netout } = entry;
+function loadOf(entry: GuestResource): Pick<GuestView, 'diskSize' | 'cpuCores' | 'ioBytes' | 'diskBytes'> {
+  const { type, status, maxdisk, cpu, maxcpu, diskread, diskwrite, netin, netout } = entry;
   if (status !== 'running') return {};
   // A missing counter is not zero: its return would look like a burst of activity.
   const hasIo =
     diskread !== undefined && diskwrite !== undefined && netin !== undefined && netout !== undefined;
   return {
+    ...(type === 'lxc' && maxdisk !== undefined ? { diskSize: maxdisk } : {}),
     ...(cpu === undefined || maxcpu === undefined ? {} : { cpuCores: cpu * maxcpu }),
-    ...(hasIo ? { ioBytes: diskread + diskwrite + netin + netout } : {}),
+    ...(hasIo ? { ioBytes: diskread + diskwrite + netin + netout, diskBytes: diskread + diskwrite } : {}),
   };
 }
 

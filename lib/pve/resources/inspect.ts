@@ -198,7 +198,11 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
       // The list also has an entry for the guest's current state.
       return (await read(call, schemas.SnapshotsReply, options))
         .filter(({ name }) => name !== 'current')
-        .map(({ name, snapstate }) => ({ name, isUnfinished: snapstate !== undefined }));
+        .map(({ name, snapstate, snaptime }) => ({
+          name,
+          isUnfinished: snapstate !== undefined,
+          at: snaptime === undefined ? undefined : snaptime * 1000,
+        }));
     },
     async privileges(options) {
       const call = getCall('reading the token’s privileges', null, '/access/permissions');

@@ -35,6 +35,7 @@ import { leftBehind, nodeDownAlert, oldBackupButton, silentPeerAlert, withFailed
 import { splitOffStep, worded, type Alert } from './notices.ts';
 import { pauseAlerts } from './pause-alerts.ts';
 import { transferAlerts, dailyCheckAlerts, jobAlerts, tightDiskAlerts } from './protection-alerts.ts';
+import { slowAlerts } from './slow-alerts.ts';
 import { splitAlerts } from './split-alerts.ts';
 import { withUnverified } from './unverified.ts';
 import { ALERT_DELAY_MS, visibilityAlerts } from './visibility-alerts.ts';
@@ -56,6 +57,7 @@ export function alertsOf(
   const alerts = [
     ...guestAlerts(result, inventory, running, now),
     ...duplicateAlerts(result.findings),
+    ...slowAlerts(result, inventory, now),
     ...bootOrderAlerts(result),
     ...splitAlerts(result),
     ...visibilityAlerts(result, inventory),
@@ -239,6 +241,8 @@ function whyBlocked(decision: Decision): AlertReason {
     // Once the last obstacle is gone, the operator needs the command that is left.
     ...(stuck?.gate === 'auto' && offline === undefined ? { parts: ['auto'] } : {}),
     ...(stuck?.[INTERNAL]?.mayStart === true ? { parts: ['auto', 'start'] } : {}),
+    // The notices of the failed attempts have said that ProxWarden handles the outage.
+    ...(stuck?.gate === 'retry' ? { parts: ['retry'] } : {}),
     ...(stuck?.[INTERNAL]?.isConfigLost === true ? { parts: ['lost config'] } : {}),
     ...(isAwaitingPeer(decision) ? silentPeerAlert(decision) : {}),
   };

@@ -85,6 +85,12 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
     effect: () => 'Clients may reach either guest. ProxWarden stops neither.',
     over: ({ guests }) => `the MAC conflict of ${guests} has ended`,
   },
+  slow: {
+    title: (facts) => `${are(facts)} slow`,
+    effect: ({ n }) =>
+      `${n('It responds', 'They respond')} within 30 s, so ProxWarden restarts and moves nothing.`,
+    over: needNoAction,
+  },
   'stopped-by-hand': {
     title: ({ guests, n }) => `${guests} ${n('was', 'were')} stopped manually`,
     todo: ({ guests }) => `unless that is intended, start ${guests} in Proxmox VE`,
@@ -277,6 +283,10 @@ const EVENTS = {
   'up-again': {
     title: (facts) => `${are(facts)} up again${facts.to === undefined ? '' : `, on ${facts.to}`}`,
     effect: arrival,
+  },
+  unverified: {
+    title: (facts) => `${are(facts)} running${onNode(facts)}, not verified`,
+    effect: (facts, now, each) => (facts.to === undefined ? '' : arrival(facts, now, each)),
   },
   'failed-back': {
     title: (facts) => `${are(facts)} back${onNode(facts) || ' home'}`,

@@ -68,7 +68,13 @@ export function answersNotice(event: Extract<Event, { kind: 'answers' }>, at: nu
     ...createNotice(at, 'failover', 'info', container, aboutArrival(event), ''),
     ...resultText(event),
     key: `${operation} answers`,
-    claims: [{ condition: 'guest-down', subject: container, state: 'resolved' }],
+    claims: [
+      {
+        condition: 'guest-down',
+        subject: container,
+        state: event[INTERNAL]?.isUnverified === true ? 'unknown' : 'resolved',
+      },
+    ],
     joins: 'move',
   };
 }
@@ -118,14 +124,19 @@ function aboutEnd(event: Ended): KnownAbout {
     };
   if (status !== 'done') return { kind: 'failed', name };
   if (of === 'failover') return aboutArrival(event);
-  return { kind: of === 'start' && ending?.wasDown === false ? 'started' : 'up-again' };
+  return { kind: of === 'start' && ending?.wasDown === false ? 'started' : recoveryKind(ending) };
+}
+
+function recoveryKind(ending: Pick<Ending, 'isUnverified'> | undefined): KnownAbout['kind'] {
+  return ending?.isUnverified === true ? 'unverified' : 'up-again';
 }
 
 type Result = Pick<
   Ended,
   'text' | 'failback' | 'node' | 'isStopped' | 'outageMs' | 'uncountedMs' | 'lostMs' | 'backupAt'
 > & {
-  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'followUp' | 'warnings'> & Arrival;
+  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'isUnverified' | 'followUp' | 'warnings'> &
+    Arrival;
 };
 
 function aboutArrival({
@@ -140,7 +151,7 @@ function aboutArrival({
 }: Result): KnownAbout {
   const hasMoved = isStopped === true || ending?.isPlanned === true;
   return {
-    kind: failback === true ? 'failed-back' : hasMoved ? 'moved' : 'up-again',
+    kind: failback === true ? 'failed-back' : hasMoved ? 'moved' : recoveryKind(ending),
     name: ending?.failedNode,
     to: node,
     downMs: outageMs == null ? undefined : outageMs + (uncountedMs ?? 0),

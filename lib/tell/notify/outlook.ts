@@ -11,7 +11,7 @@ import type { Progress } from './bundling.ts';
 import type { Kind } from './catalogue.ts';
 import type { Notice } from './notices.ts';
 
-const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'moved', 'failed-back']);
+const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'unverified', 'moved', 'failed-back']);
 
 export function withOutlook(notice: Notice, { state, running, decisions }: Progress): Notice {
   const { about, container, topic } = notice;

@@ -83,6 +83,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     down: guest,
     'stopped-by-hand': guest,
     again: () => (isUp ? {} : { about: { kind: 'container' } }),
+    slow: () => null,
     uncopied: () =>
       present.open.includes(`unsaved ${name}`) ? null : isUp ? { about: { kind: 'fixed' } } : {},
     jobs: () => (hasMoved ? { follows: 'failover' } : {}),

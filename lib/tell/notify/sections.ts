@@ -206,7 +206,11 @@ function mergedAbout(notices: readonly Notice[]): About | undefined {
     guests,
     others: first.others?.filter((name) => !guests.includes(name)),
     // Guests from two failed nodes share a title that names neither.
-    name: joinsNodes(first) ? listed(nodes) : first.kind === 'up-again' ? common('name') : first.name,
+    name: joinsNodes(first)
+      ? listed(nodes)
+      : first.kind === 'up-again' || first.kind === 'unverified'
+        ? common('name')
+        : first.name,
     to: common('to'),
     recovery: all.every(({ recovery }) => recovery !== undefined) ? first.recovery : undefined,
     lostMs: most('lostMs'),

@@ -114,7 +114,7 @@ for (const [ostype, load, limit, minutes] of [
   ['win11', 'disk', 'rebootGrace: 8m,', 8],
   ['win11', 'cpu', '', 15],
   ['win11', 'network', '', 15],
-  ['l26', 'disk', '', 15],
+  ['l26', 'disk', '', 60],
 ] as const)
   test(`a VM (${limit}${ostype}) with a busy ${load} is left alone for ${minutes} minutes`, () =>
     playHome({ ...AUTOMATIC, kind: 'qemu', config: { ostype }, entry: `${limit} checks: [${BY_ADDRESS}]` }, [
@@ -132,7 +132,7 @@ for (const [ostype, load, limit, minutes] of [
 
 for (const [ostype, minutes] of [
   ['win11', 60],
-  ['l26', 15],
+  ['l26', 60],
 ] as const)
   test(`a VM (${ostype}) that starts an update at its shutdown is powered off after ${minutes} minutes`, () =>
     playHome({ ...AUTOMATIC, kind: 'qemu', config: { ostype }, shutdownSeconds: 7200 }, [

@@ -12,6 +12,8 @@ export interface Service {
   readonly proxy?: string;
   /** Succeeds if it is served. */
   readonly client: string;
+  /** Makes the server take some seconds for its next responses. */
+  readonly slowDown?: string;
   /** A check that the owner writes in response to the REVIEW comment. */
   readonly reviewed?: unknown;
   /** A check that the server turns away. */
@@ -30,7 +32,7 @@ export const SERVICES = {
   'nginx with php-fpm': {
     programs: ['nginx', PHP_FPM, 'curl'],
     files: {
-      'login.php': '<?php echo "wel" . "come";',
+      'login.php': '<?php if (@filemtime("/run/slow") > time() - 8) sleep(4); echo "wel" . "come";',
       'fpm.conf':
         '[global]\nerror_log = /run/fpm.log\n[www]\nuser = nobody\nlisten = 127.0.0.1:9001\npm = static\npm.max_children = 2\n',
       'nginx.conf': `daemon off; events {} http { access_log off; server {
@@ -44,6 +46,7 @@ export const SERVICES = {
     proxy: 'nginx -e stderr -c /run/nginx.conf',
     client: `curl -sSfL http://${HOST}/ | grep welcome`,
     denied: { http: `http://${HOST}/private` },
+    slowDown: 'touch slow',
   },
   'an application behind Caddy': {
     programs: ['caddy', 'busybox', 'curl'],
@@ -81,7 +84,9 @@ export const SERVICES = {
   },
   Redis: {
     programs: ['redis-server', 'redis-cli'],
-    server: 'redis-server --protected-mode no',
+    server: 'redis-server --protected-mode no --enable-debug-command yes',
+    slowDown: `redis-cli -h ${HOST} debug sleep 6 >/dev/null 2>&1 &
+      while timeout 0.5 redis-cli -h ${HOST} ping; do kill -0 $! || break; done`,
     client: `redis-cli -h ${HOST} ping | grep PONG`,
   },
   Mosquitto: {

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import pLimit from 'p-limit';
+import { mayBeSlow, withPatience } from '../../../lib/decide/health/slow.ts';
 import { isDenied } from '../../../lib/decide/health/unproven-checks.ts';
 import { proposeChecks } from '../../../lib/features/setup/observe/ports.ts';
 import { check } from '../../../lib/inventory/schema/checks.ts';
@@ -47,6 +48,7 @@ export async function trial(service: Service): Promise<{ isMarked: boolean; noti
   }
   await silenceNameServer();
   await poll([...checks, ...reviewed], 3);
+  if (service.slowDown !== undefined) await assertSlowPasses(checks, service.slowDown);
   const notices: string[] = [];
   for (const [state, signal] of Object.entries({ frozen: 'STOP', killed: 'KILL' })) {
     await signalTree(pid, signal);
@@ -61,6 +63,21 @@ export async function trial(service: Service): Promise<{ isMarked: boolean; noti
     );
   }
   return { isMarked: proposed.some(({ review }) => review !== undefined), notices };
+}
+
+/** Invariant 26: a server that is slow fails a poll as a frozen one does, and passes the recheck. */
+async function assertSlowPasses(checks: readonly ProbeSpec[], slowDown: string): Promise<void> {
+  // On a busy machine, the slow period may be over before a poll begins.
+  for (let tries = 0; tries < 5; tries += 1) {
+    await sh(slowDown);
+    const [polled, rechecked] = await Promise.all([
+      Promise.all(checks.map((spec) => probe({ ...spec, attempts: 1 }))),
+      Promise.all(checks.map((spec) => probe(withPatience(spec)))),
+    ]);
+    for (const { ok, reason } of rechecked) assert.ok(ok, reason);
+    if (mayBeSlow({ require: 'all' }, polled)) return;
+  }
+  assert.fail('no poll has timed out');
 }
 
 async function poll(checks: readonly ProbeSpec[], times: number): Promise<void> {

@@ -116,7 +116,8 @@ async function recordBackupCompleteness(
   config: ArchivedConfig,
 ): Promise<void> {
   const { volid, ownBackup, whole } = op.data;
-  if (volid === null || ownBackup == null || whole === volid) return;
+  // No task shows that someone has mounted the stopped source since an earlier backup.
+  if (volid === null || ownBackup == null || whole === volid || op.data.isBackupReused === true) return;
   // Another cluster may use a different storage name, so compare only the archives.
   if (archiveOf(volid) !== archiveOf(ownBackup)) return;
   const storage = storageOf(volidInCluster(guest, from.cluster, ownBackup));

@@ -14,9 +14,10 @@ import { DeferredError } from '../../../util/errors.ts';
 import { listed } from '../../../util/text.ts';
 import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
+import { probeOnce } from '../../operation/recheck.ts';
 import { holdsQueuePosition } from '../../operation/restore-slot.ts';
 import { runStep, type OperationContext } from '../../operation/steps.ts';
-import { probeOnce, readStatus } from './verify.ts';
+import { readStatus } from './verify.ts';
 
 /** The name of the step, which is in the journal only if the guest has to wait. */
 const DEPENDENCY_WAIT_STEP = 'wait for needs';

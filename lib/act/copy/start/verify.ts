@@ -1,7 +1,9 @@
 /** Verifies that the copy serves clients, by checking it from outside as they would reach it. */
 
 import { dependsOn } from '../../../decide/dependencies.ts';
+import { atLastAddresses } from '../../../decide/health/last-addresses.ts';
 import { anyServiceResponse } from '../../../decide/health/responses.ts';
+import { mayBeSlow, PATIENCE_MS } from '../../../decide/health/slow.ts';
 import { usualStartMs } from '../../../decide/health/start-times.ts';
 import { isDenied, unprovenFailure } from '../../../decide/health/unproven-checks.ts';
 import { probesFail, probesPass } from '../../../decide/health/verdict.ts';
@@ -15,12 +17,12 @@ import { verifyLimitMs } from '../../../model/inventory/verify-limit.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import { hasBegunRollback, hasCopy, markVerified } from '../../../model/phase.ts';
 import { warning, type StepNote } from '../../../model/step-note.ts';
-import { probeAll } from '../../../observe/checks/probe-pool.ts';
 import { FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { formatSpan } from '../../../util/units.ts';
 import { estimatorFromJournals } from '../../operation/journals.ts';
 import { UnexpectedResponseError } from '../../operation/outcome.ts';
 import { progressOf } from '../../operation/progress.ts';
+import { probeOnce, recheck } from '../../operation/recheck.ts';
 import { byQueueOrder, holdsQueuePosition } from '../../operation/restore-slot.ts';
 import type { OperationContext } from '../../operation/steps.ts';
 
@@ -50,8 +52,17 @@ export async function verifyCopy(
     : estimatorFromJournals(context).verify(op.container, copy.type);
   let passingSince: number | null = null;
   let wasAgentAsked = false;
+  let hasWaitedFor: number | null = null;
   for (;;) {
-    const probes = await probeOnce(context, copy);
+    const { probes: first, checked } = await probeCopy(context, copy);
+    let probes = first;
+    // The long timeout ends with the limit, so that a dead copy is given up no later. Checks follow it, since a query
+    // to a copy that was still starting is never answered.
+    if (mayBeSlow(guest, probes) && runtime.clock.now() >= until - PATIENCE_MS && hasWaitedFor !== until) {
+      hasWaitedFor = until;
+      probes = await recheck({ ...context, guest: checked }, copy);
+      if (!probesPass(guest, probes)) continue;
+    }
     wasAgentAsked ||= probes.some((p) => isAgentCheck(guest, p) && p.unknown !== true);
     const detail = await readStatus(context, copy);
     const now = runtime.clock.now();
@@ -94,6 +105,21 @@ export async function verifyCopy(
       signal,
     );
   }
+}
+
+/** The copy may be the name server itself, so a failed lookup must not excuse it. `checked`: with the checks that ran. */
+async function probeCopy(
+  context: OperationContext,
+  copy: AttemptCopy,
+): Promise<{ readonly probes: readonly ProbeResult[]; readonly checked: ProtectedGuest }> {
+  const { guest, state } = context;
+  const probes = await probeOnce(context, copy);
+  const checked = probesPass(guest, probes)
+    ? null
+    : atLastAddresses(guest, state.read().containers[guest.name], probes);
+  return checked === null
+    ? { probes, checked: guest }
+    : { probes: await probeOnce({ ...context, guest: checked }, copy), checked };
 }
 
 /** Checks need no API, so the polls may have seen the copy up while a stalled node kept this operation waiting. */
@@ -159,7 +185,7 @@ function toleratedFailure(
     return warning(
       `${running}, but is not verified because a check could not be run (${notRun.probe}: ${notRun.reason})`,
     );
-  const unproven = unprovenFailure(guest, state.read().containers[op.container], probes);
+  const unproven = unprovenFailure(guest, state.read().containers[op.container], probes, op.data.denied);
   if (unproven === null) return null;
   return warning(
     `${running}, and fails only a check that ${isDenied(unproven) ? 'is denied access' : 'has never passed'} (${unproven.probe}: ${unproven.reason})`,
@@ -198,20 +224,4 @@ export async function readStatus(
     rethrowUnlessRequestFailed(error, signal);
     return undefined;
   }
-}
-
-/** Runs the guest's checks once. `at`: the copy whose guest agent is queried; undefined: the current copy. */
-export async function probeOnce(
-  { guest, runtime, signal }: Pick<OperationContext, 'guest' | 'runtime' | 'signal'>,
-  at?: AttemptCopy,
-): Promise<readonly ProbeResult[]> {
-  const jobs = guest.checks.map((spec) => ({
-    key: guest.name,
-    spec: 'container' in spec && at !== undefined ? { ...spec, at } : spec,
-  }));
-  const results = await probeAll(jobs, (spec, inner) => runtime.probe(spec, inner), {
-    clock: runtime.clock,
-    signal,
-  });
-  return results.get(guest.name) ?? [];
 }

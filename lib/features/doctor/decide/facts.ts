@@ -287,6 +287,7 @@ export const FINDINGS = {
   'container-missing': ['fail', 'the vmid is not in the cluster'],
   'container-template': ['fail', 'the guest is a template'],
   'container-locked': ['fail', 'the guest is locked'],
+  'guest-disk-full': ['warn', 'the root disk of a container is full'],
   'container-stopped': ['warn', 'the guest is stopped'],
   drift: ['fail', 'the inventory and the lineage in the guest’s notes disagree'],
   'hands-off': ['fail', 'the guest is in the error state'],

@@ -51,6 +51,8 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
   'backup-not-copied': { holds: any('copying uncopied') },
   'no-backups': { holds: any('uncopied') },
   'duplicate-mac': { holds: own('identity'), isUrgent: true },
+  // No story has a slow guest.
+  slow: { holds: () => false },
   'stopped-manually': exactly(own('stopped')),
   inventory: { holds: any('inventory cluster-name'), persists: any('inventory'), isUrgent: true },
   paused: { holds: any('paused state'), persists: any('paused') },

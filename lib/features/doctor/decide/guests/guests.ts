@@ -5,6 +5,7 @@
 
 import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
 import { problemAdvice } from '../../../../decide/copies/problem-advice.ts';
+import { fullDiskOf, fullDiskText, resizeCommand } from '../../../../decide/health/full-disk.ts';
 import { probesPass } from '../../../../decide/health/verdict.ts';
 import { removeHaEntryCommand } from '../../../../decide/remedies/ha-entries.ts';
 import { unlockCommands } from '../../../../model/cluster/backup-lock.ts';
@@ -114,6 +115,17 @@ function checkCondition(
         `the guest is in the error state, so ProxWarden takes no action on it; ${record.error.operation} failed ${formatAgo(record.error.at, facts.at)}: ${record.error.reason}`,
         'fix the cause, then run:',
         [`proxwarden ack ${guest.name}`],
+      ),
+    );
+  const full = fullDiskOf(facts.observation, copies.current);
+  if (full !== null)
+    found.push(
+      finding(
+        'guest-disk-full',
+        about,
+        `${fullDiskText(full)}, which neither a restart nor a failover would fix`,
+        `delete files in the guest, or enlarge the disk on ${full.copy.node}:`,
+        [resizeCommand(full)],
       ),
     );
   if (detail === null) return found;

@@ -1,0 +1,45 @@
+/** Recognizes a running container whose root disk is full. Its copy would have the same disk. Pure. */
+
+import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
+import type { Copy } from '../../model/decision.ts';
+import { formatSize } from '../../util/units.ts';
+
+/** ext4 reserves 5% for root, which Proxmox VE counts as free. Most services cannot write there. */
+const FULL_SHARE = { ext4: 0.945, zfs: 0.99 } as const;
+const GIB = 1024 ** 3;
+
+export interface FullDisk {
+  readonly copy: Copy;
+  readonly used: number;
+  readonly size: number;
+}
+
+/** Null: the disk has free space, or that is not known. */
+export function fullDiskOf(observation: Observation, copy: Copy | null): FullDisk | null {
+  const view = observation.clusters[copy?.cluster ?? ''];
+  if (copy === null || view === undefined || !apiResponds(view, copy.node)) return null;
+  const { diskUsed: used, diskSize: size = 0 } = listedAt(view, copy) ?? {};
+  if (used == null || size === 0 || used < size * FULL_SHARE.ext4) return null;
+  const root = detailOfCopy(observation, copy)?.config.mounts.find(({ key }) => key === 'rootfs');
+  const isZfs = view.storages.some(
+    ({ storage, type }) => storage === storageOf(root?.source ?? '') && type === 'zfspool',
+  );
+  return isZfs && used < size * FULL_SHARE.zfs ? null : { copy, used, size };
+}
+
+export function fullDiskText({ copy, used, size }: FullDisk): string {
+  return `the root disk of ${guestLabel(copy)} is full (${formatSize(used)} of ${formatSize(size)})`;
+}
+
+/** Enlarges the disk by a quarter. */
+export function resizeCommand({ copy, size }: FullDisk): string {
+  return guestCommand(copy, 'resize', `rootfs +${Math.ceil(size / 4 / GIB)}G`);
+}
+
+export function fullDiskAdvice(disk: FullDisk): string {
+  return `run \`${resizeCommand(disk)}\` on ${disk.copy.node}, or delete files in the guest`;
+}
