@@ -160,17 +160,18 @@ export async function rollBack(
   if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)
     return { status: 'error', whileAlive: true, text: `${text}; ${failsEverywhereAdvice(context)}` };
   if (cause instanceof ActionRequiredError) return { status: 'error', whileAlive: true, text };
-  const tries = (context.state.read().containers[op.container]?.undone?.times ?? 0) + 1;
-  const keepsFailing =
-    action.mode === 'automatic' &&
-    action.sourceAlive &&
-    tries >= TRIES_BEFORE_ALERT &&
-    isRollbackOfFailure(op);
-  return {
-    status: 'cancelled',
-    text,
-    ...nextStep(hintOf(cause) ?? (keepsFailing ? repairAdvice(op.container) : null)),
-  };
+  return { status: 'cancelled', text, ...nextStep(hintOf(cause) ?? adviceIfRepeated(context, action)) };
+}
+
+/** An automatic move from an online node that has failed before will hardly succeed without the owner. */
+function adviceIfRepeated(
+  { op, state }: OperationContext,
+  { mode, sourceAlive }: FailoverAction,
+): string | null {
+  const tries = (state.read().containers[op.container]?.undone?.times ?? 0) + 1;
+  return mode === 'automatic' && sourceAlive && tries >= TRIES_BEFORE_ALERT && isRollbackOfFailure(op)
+    ? repairAdvice(op.container)
+    : null;
 }
 
 /** Whether a node that has not responded is still a member of its cluster, and so only slow. */

@@ -52,17 +52,9 @@ export async function verifyCopy(
     : estimatorFromJournals(context).verify(op.container, copy.type);
   let passingSince: number | null = null;
   let wasAgentAsked = false;
-  let hasWaitedFor: number | null = null;
+  const check = copyChecker(context, copy);
   for (;;) {
-    const { probes: first, checked } = await probeCopy(context, copy);
-    let probes = first;
-    // The long timeout ends with the limit, so that a dead copy is given up no later. Checks follow it, since a query
-    // to a copy that was still starting is never answered.
-    if (mayBeSlow(guest, probes) && runtime.clock.now() >= until - PATIENCE_MS && hasWaitedFor !== until) {
-      hasWaitedFor = until;
-      probes = await recheck({ ...context, guest: checked }, copy);
-      if (!probesPass(guest, probes)) continue;
-    }
+    const probes = await check(until);
     wasAgentAsked ||= probes.some((p) => isAgentCheck(guest, p) && p.unknown !== true);
     const detail = await readStatus(context, copy);
     const now = runtime.clock.now();
@@ -105,6 +97,27 @@ export async function verifyCopy(
       signal,
     );
   }
+}
+
+/**
+ * Returns a function that runs the copy's checks. Before each limit, `until`, those that time out get a long timeout
+ * once. It ends with the limit, so that a dead copy is given up no later.
+ */
+function copyChecker(
+  context: OperationContext,
+  copy: AttemptCopy,
+): (until: number) => Promise<readonly ProbeResult[]> {
+  const { guest, runtime } = context;
+  let hasWaitedFor: number | null = null;
+  return async (until) => {
+    const { probes, checked } = await probeCopy(context, copy);
+    if (!mayBeSlow(guest, probes) || runtime.clock.now() < until - PATIENCE_MS || hasWaitedFor === until)
+      return probes;
+    hasWaitedFor = until;
+    const patient = await recheck({ ...context, guest: checked }, copy);
+    // A query to a copy that was still starting is never answered.
+    return probesPass(guest, patient) ? patient : (await probeCopy(context, copy)).probes;
+  };
 }
 
 /** The copy may be the name server itself, so a failed lookup must not excuse it. `checked`: with the checks that ran. */

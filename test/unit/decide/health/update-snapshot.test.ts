@@ -1,0 +1,32 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { snapshotBefore } from '../../../../lib/decide/health/update-snapshot.ts';
+import { MINUTE_MS } from '../../../../lib/util/units.ts';
+
+const FAILED_AT = Date.UTC(2026, 10, 22, 12);
+
+// Each snapshot has its age in minutes at the failure.
+for (const [title, ages, expected] of [
+  ['just before the failure', { before: 1 }, 'before'],
+  ['by a clock that is ahead', { before: -1 }, 'before'],
+  ['two hours before', { before: 120 }, 'before'],
+  ['too old', { before: 121 }, undefined],
+  ['after the failure', { broken: -10 }, undefined],
+  ['the newest of two', { first: 50, second: 10 }, 'second'],
+  ['of a backup', { vzdump: 5 }, undefined],
+  ['of replication', { '__replicate_101-0_1795348800__': 5 }, undefined],
+  ['named for its schedule', { autodaily261122115500: 5 }, undefined],
+  ['hourly, of which two are kept', { s1155: 5, s1055: 65 }, undefined],
+  ['every quarter of an hour', { s1155: 5, s1140: 20, s1125: 35 }, undefined],
+  ['numbered by the owner', { update3: 5, update2: 1_000, update1: 9_111 }, 'update3'],
+  ['repeated at once', { try2: 5, try1: 6 }, 'try2'],
+  ['beside a schedule', { before: 30, s1155: 5, s1055: 65 }, 'before'],
+] as const)
+  test(`a snapshot ${title} ${expected === undefined ? 'is ignored' : 'holds the guest'}`, () => {
+    const all = Object.entries(ages).map(([name, age]) => ({
+      vmid: 101,
+      name,
+      at: FAILED_AT - age * MINUTE_MS,
+    }));
+    assert.equal(snapshotBefore(FAILED_AT, all)?.name, expected);
+  });
