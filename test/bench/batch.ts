@@ -119,9 +119,9 @@ export const batch: Bench = async ({ quick }) => {
         `power cut: CPU time for ${many} containers`,
         meanCpuMs(manyRuns),
         [`${few} containers`, meanCpuMs(fewRuns)],
-        11,
+        null,
       ),
-      limit: 'each poll covers all guests, and a longer recovery has more polls',
+      limit: 18,
     },
     figure(
       `confirmed failover: from the command until the last of ${some} containers responds`,

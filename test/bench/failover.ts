@@ -55,7 +55,7 @@ function raw(story: Story): Promise<One> {
   });
 }
 
-const LIMITS: Readonly<Record<Story, string>> = {
+const EXCUSES: Readonly<Record<Story, string>> = {
   'node failure':
     'Before fencing, ProxWarden waits 3 s for a response from the API, the address and the service of the failed node. The start of the background process also counts.',
   'planned move':
@@ -81,7 +81,8 @@ export const failover: Bench = async ({ quick }) => {
       value: own,
       goal: 5000,
       unit: 'ms',
-      limit: LIMITS[story],
+      limit: 8000,
+      excuse: EXCUSES[story],
     });
   }
   return measures;

@@ -7,7 +7,7 @@ import { batch, large } from './batch.ts';
 import { copying } from './copying.ts';
 import { failover } from './failover.ts';
 import { frequent } from './frequent.ts';
-import { isMet, ms, type Bench, type Measure } from './measure.ts';
+import { isMet, ms, type Bench, type Measure, limitOf } from './measure.ts';
 import { nightlyStandby } from './nightly-standby.ts';
 import { outages } from './outage.ts';
 import { daily, standbys } from './resources.ts';
@@ -67,10 +67,14 @@ async function main(argv: readonly string[]): Promise<number> {
       const result = await bench(options);
       parts.set(title, [...(parts.get(title) ?? []), ...result]);
       for (const m of result) {
-        const missed = options.quick || isMet(m) ? '' : `  MISSED ${m.limit ?? ''}`;
+        const missed = options.quick || isMet(m) ? '' : `  MISSED ${m.excuse ?? ''}`;
+        const worse =
+          options.quick || m.value <= limitOf(m)
+            ? ''
+            : `  REGRESSION: the limit is ${figure(limitOf(m), m.unit)}`;
         const against = m.against === '' ? '' : `; ${m.against}`;
         console.error(
-          `  ${m.what}: ${m.ours}${against}; ${figure(m.value, m.unit)}, goal ${goalOf(m)}${missed}`,
+          `  ${m.what}: ${m.ours}${against}; ${figure(m.value, m.unit)}, goal ${goalOf(m)}${missed}${worse}`,
         );
       }
     }
@@ -85,8 +89,7 @@ async function main(argv: readonly string[]): Promise<number> {
       page.replace(MARK, (_all, begin: string, end: string) => `${begin}\n${text}\n\n${end}`),
     );
   }
-  // A goal that is known to be out of reach is reported, but does not fail the run.
-  return measures.some((m) => !isMet(m) && m.limit === undefined) ? 1 : 0;
+  return measures.every((m) => m.value <= limitOf(m)) ? 0 : 1;
 }
 
 process.exitCode = await main(process.argv.slice(2));

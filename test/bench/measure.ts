@@ -13,7 +13,9 @@ export interface Measure {
   /** The unit of value and goal. */
   readonly unit: '×' | '%' | 'ms' | 'MB' | 'GiB' | 'min' | 'tasks';
   /** Why the goal is out of reach, if it is known to be. Shown only if the goal is missed. */
-  readonly limit?: string | undefined;
+  readonly excuse?: string | undefined;
+  /** A higher value is a regression, and fails the run. Default: a quarter above the goal. */
+  readonly limit?: number;
 }
 
 /** The flags of the installed service, with the `interval` that `init` writes. */
@@ -28,6 +30,11 @@ export type Bench = (options: BenchOptions) => Promise<readonly Measure[]>;
 
 export function isMet({ value, goal }: Measure): boolean {
   return goal === null || value <= goal;
+}
+
+/** Infinity: the figure is only reported. A goal of zero, as for safety, allows nothing. */
+export function limitOf({ limit, goal }: Measure): number {
+  return limit ?? 1.25 * (goal ?? Infinity);
 }
 
 /** The median of several runs, which a brief load spike does not affect. */
@@ -47,7 +54,7 @@ export function ratio(
   what: string,
   oursMs: number,
   [reference, referenceMs]: [string, number],
-  goal: number,
+  goal: number | null,
 ): Measure {
   return {
     what,
