@@ -3,8 +3,8 @@
  * next runs must reach the end state of an undisturbed story, or of one without the command. The points are those
  * that the undisturbed process reaches: around every write, every request and every hook.
  *
- * CI takes every point of the first story at which something has changed, and a few points of other stories;
- * `npm run test:fast` only its requests and hooks. SOAK=1 takes all, and repeats them with another event before the next run;
+ * CI takes every point of the first story at which something has changed, and a few points of other stories.
+ * SOAK=1 takes all, and repeats them with another event before the next run;
  * PART=2/8 takes the second eighth; ONLY=word only the stories with that word.
  */
 

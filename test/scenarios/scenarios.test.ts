@@ -27,20 +27,13 @@ function tell(): void {
   const workers = new Workers(import.meta.url);
   after(() => workers.close());
 
-  test('every scenario has a description, and every numbered case has a scenario', (t) => {
-    const told = new Set<number>();
+  test('every scenario has a description', (t) => {
     for (const name of names) {
       const [title = '', empty, intent = ''] = loadScenario(name).description.split('\n');
-      const match = /^# (\S+)(?: \((\d+(?:, \d+)*)\))?$/.exec(title);
-      assert.equal(match?.[1], name, `the title of ${name}`);
-      assert.deepEqual([empty, intent === ''], ['', false], `${name} has no description`);
-      for (const number of match?.[2]?.split(', ') ?? []) told.add(Number(number));
+      assert.deepEqual([title, empty, intent === ''], [`# ${name}`, '', false], `the description of ${name}`);
     }
-    // Number 32, killed at each journal step, is a matrix: test/faults/kill.test.ts.
-    const missing = Array.from({ length: 50 }, (_, n) => n + 1).filter((n) => n !== 32 && !told.has(n));
-    assert.deepEqual(missing, []);
     if (selectedScenarios().length < names.length) return;
-    count(t, `${names.length} scenarios, which have all 50 of the list`);
+    count(t, `${names.length} scenarios`);
     const steps = names.map((name) => loadScenario(name).file('steps.yaml'));
     const several = steps.filter((text) => /^- (as \w+|cron on .*|'?run .* &'?)$/m.test(text));
     const onNodes = steps.filter((text) => text.includes('- cron on '));

@@ -36,8 +36,8 @@ test('reads percentages and bytes where a log has them', () => {
   assert.equal(read('INFO: Finished Backup of VM 101 (00:00:04)').percent, null);
 });
 
-test('recorded logs of container backups and restores have phases, but no percentage', (t) => {
-  const phases = new Map<string, number>();
+test('recorded logs of container backups and restores have phases, but no percentage', () => {
+  const phases = new Set<string>();
   for (const file of readdirSync(DIR).filter((name) => name.endsWith('.json')))
     for (const { request, body } of z.array(Entry).parse(JSON.parse(readFileSync(join(DIR, file), 'utf8')))) {
       const type = /tasks\/UPID.*%3A(vzdump|vzrestore)%3A.*\/log$/.exec(request?.path ?? '')?.[1];
@@ -46,8 +46,7 @@ test('recorded logs of container backups and restores have phases, but no percen
       const said = read(...lines.data.map((line) => line.t));
       assert.deepEqual([said.percent, said.bytes], [null, null]);
       if (lines.data.at(-1)?.t === 'TASK OK') assert.notEqual(said.phase, null, JSON.stringify(lines.data));
-      phases.set(`${type}: ${said.phase}`, (phases.get(`${type}: ${said.phase}`) ?? 0) + 1);
+      phases.add(`${type}: ${said.phase}`);
     }
-  t.diagnostic([...phases].map(([phase, n]) => `${n} × ${phase}`).join('; '));
   assert.ok(phases.size >= 4);
 });
