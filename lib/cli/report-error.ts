@@ -37,6 +37,17 @@ function correctedCommand(error: Error, argv: readonly string[], command = ''): 
     return { hint: `run \`${commandLineOf({ words: argv })}\` on ${error.node}` };
   if (!(error instanceof NodeAsGuestError) || !COMMANDS_WITH_NODE.has(command)) return {};
   const at = argv.findIndex((word, i) => word === error.node && argv[i - 1] !== '--confirm-off');
+  // As in `pct migrate 101 pve2`: the word before the node is neither the command nor a flag or its value.
+  const followsGuest =
+    at > argv.indexOf(command) + 1 && argv.slice(at - 2, at).every((word) => !word.startsWith('-'));
+  if (followsGuest)
+    return command === 'failover' && !argv.includes('--to')
+      ? {
+          hint: `to move to ${error.node}, run \`${commandLineOf({ words: argv.toSpliced(at, 0, '--to') })}\``,
+        }
+      : { hint: `omit the node, and run \`${commandLineOf({ words: argv.toSpliced(at, 1) })}\`` };
+  if (argv.includes('--planned'))
+    return { hint: `name the guests to move; \`proxwarden status\` shows those on ${error.node}` };
   return { hint: `for all its guests, run \`${commandLineOf({ words: argv.toSpliced(at, 0, '--node') })}\`` };
 }
 

@@ -175,7 +175,7 @@ function linksFor(command: string, args: CommonArgs, invocation: Invocation): Li
 }
 
 /** Null without a home directory. Under `sudo -E`, root neither trusts nor writes the links of another user. */
-function linkRoot({ env }: Runtime): string | null {
+export function linkRoot({ env }: Runtime): string | null {
   const home = env['HOME'] ?? '';
   return trySyscall(() => statSync(home).uid) === process.getuid?.()
     ? join(home, '.local/state/proxwarden')

@@ -24,8 +24,9 @@ export async function findTrackedFiles(
   { runtime, signal }: { readonly runtime: Pick<Runtime, 'env'>; readonly signal: AbortSignal },
 ): Promise<TrackedFile[]> {
   const { PATH = '', HOME = '' } = runtime.env;
+  if (!PATH.split(':').some((folder) => existsSync(join(folder, 'git')))) return [];
   const $ = sh({ env: { PATH, HOME, GIT_LITERAL_PATHSPECS: '1' }, timeoutMs: GIT_TIMEOUT_MS, signal });
-  /** Empty also if this user has no git, or git refuses the repository: then this user cannot commit there either. */
+  /** Empty also if git refuses the repository, in which this user then cannot commit either. */
   const trackedIn = async (dir: string, path: string): Promise<string[]> => {
     if (!withAncestors(dir).some((folder) => existsSync(join(folder, '.git')))) return [];
     const { stdout } = await $`git -c core.fsmonitor= -C ${dir} ls-files -z -- ${path}`;

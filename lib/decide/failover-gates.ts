@@ -182,7 +182,7 @@ export function proofGate(
 function noTargetAdvice(causes: readonly Blocker['cause'][]): string {
   if (causes.includes('vmid-taken')) return 'free that vmid, or set other vmids in failover.vmids';
   if (causes.includes('backup-storage'))
-    return 'compare backup.storage and failover.restoreStorage with `pvesm status`; if they are active, run `proxwarden doctor`';
+    return 'compare backup.storage and failover.restoreStorage with `pvesm status`; if they are active, give the token access with `proxwarden init --rights`';
   if (causes.every((cause) => cause === 'offline' || cause === 'current-node'))
     return 'bring a target node back online, or add another one to nodes in the inventory';
   return 'free resources on a target node, or add another one to nodes in the inventory';

@@ -11,7 +11,7 @@ import { isVmidOfGuest } from './copies/clusters-and-vmids.ts';
 /** Templates, ProxWarden's copies, duplicates of protected guests and guests of Proxmox HA need no entry. */
 export function unlistedGuests(
   { guests }: Pick<Inventory, 'guests'>,
-  { containers, knownVmids }: Pick<State, 'containers' | 'knownVmids'>,
+  { containers, duplicates }: Pick<State, 'containers' | 'duplicates'>,
   { cluster, guests: seen, ha }: ClusterView,
 ): GuestView[] {
   const entries = Object.values(guests);
@@ -23,7 +23,7 @@ export function unlistedGuests(
   );
   return seen
     .filter(({ vmid, template, tags }) => !template && !current.has(vmid) && !tags.includes(PROXWARDEN_TAG))
-    .filter(({ vmid }) => knownVmids?.[cluster]?.duplicates?.includes(vmid) !== true)
+    .filter(({ vmid }) => duplicates?.[cluster]?.includes(vmid) !== true)
     .filter(({ vmid }) => !ha.some(({ sid }) => isHaSidOf(sid, vmid)))
     .filter(({ vmid }) => !entries.some((guest) => isVmidOfGuest(guest, cluster, vmid)))
     .toSorted((a, b) => a.vmid - b.vmid);
@@ -51,23 +51,25 @@ export function rememberGuests(
 
 /** Remembers the inventory's guests. Forgets deleted ones, because Proxmox VE gives their vmids to new guests. */
 export function updateKnownVmids(
-  state: Pick<State, 'knownVmids'>,
+  state: Pick<State, 'duplicates' | 'knownVmids'>,
   { guests }: Pick<Inventory, 'guests'>,
   { cluster, quorate, guests: seen }: ClusterView,
 ): void {
   if (!quorate || seen.length === 0) return;
   const existing = new Set(seen.map(({ vmid }) => vmid));
   const exists = (vmid: number): boolean => existing.has(vmid);
-  const { listed = [], announced = [], duplicates } = state.knownVmids?.[cluster] ?? {};
+  const { listed = [], announced = [] } = state.knownVmids?.[cluster] ?? {};
   state.knownVmids = {
     ...state.knownVmids,
     [cluster]: {
       listed: listed.filter(exists),
       announced: announced.filter(exists),
-      ...(duplicates === undefined ? {} : { duplicates: duplicates.filter(exists) }),
       seen: [...existing].toSorted((a, b) => a - b),
     },
   };
+  const duplicates = state.duplicates?.[cluster];
+  if (duplicates !== undefined)
+    state.duplicates = { ...state.duplicates, [cluster]: duplicates.filter(exists) };
   const entries = Object.values(guests).filter((guest) => guest.cluster === cluster);
   rememberGuests(state, cluster, 'listed', entries);
 }

@@ -32,7 +32,7 @@ export async function duplicateFindings(
     ownersOf(owners, other.cluster, cache.interfacesOf(other) ?? []);
   // Another host may have found a duplicate that this one has not read yet.
   const wasDuplicate = ({ cluster, vmid }: RunningGuest): boolean =>
-    situation.state.knownVmids?.[cluster]?.duplicates?.includes(vmid) === true;
+    situation.state.duplicates?.[cluster]?.includes(vmid) === true;
   // A restored copy keeps the guest's name, so such guests are read first.
   const names = new Set(owners.map(({ running }) => running?.name));
   const due = cache.due(others).toSorted((a, b) => Number(names.has(b.name)) - Number(names.has(a.name)));
@@ -61,12 +61,9 @@ export async function duplicateFindings(
   });
 }
 
-/** No message advises protecting a guest with this mark. */
-function markDuplicate({ knownVmids }: State, { cluster, vmid }: RunningGuest, isDuplicate: boolean): void {
-  const record = knownVmids?.[cluster];
-  if (record === undefined) return;
-  const rest = (record.duplicates ?? []).filter((other) => other !== vmid);
-  record.duplicates = isDuplicate ? [...rest, vmid] : rest;
+function markDuplicate(state: State, { cluster, vmid }: RunningGuest, isDuplicate: boolean): void {
+  const rest = (state.duplicates?.[cluster] ?? []).filter((other) => other !== vmid);
+  state.duplicates = { ...state.duplicates, [cluster]: isDuplicate ? [...rest, vmid] : rest };
 }
 
 function findingOf(name: string, own: RunningGuest, other: RunningGuest, mac: string): ReconcileFinding {

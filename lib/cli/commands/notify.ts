@@ -1,5 +1,6 @@
 /** `proxwarden notify`: sends a test message, or lists the queued messages. */
 
+import { TARGET_EXAMPLE } from '../../decide/alert-targets.ts';
 import { mainTargets, type NotifyTarget } from '../../model/inventory/notify.ts';
 import { isSharedByNodes, openLatestState, recordDir } from '../../state/local-record.ts';
 import { openState } from '../../state/store.ts';
@@ -102,7 +103,7 @@ async function confirmArrival(args: CommonArgs, invocation: Invocation): Promise
   });
   if (!hasArrived)
     throw new FailedError('the notifications of Proxmox VE do not reach you', {
-      hint: 'check Datacenter → Notifications, or run `proxwarden init` to add another target',
+      hint: `check Datacenter → Notifications, or add another target, as in \`${TARGET_EXAMPLE}\``,
     });
 }
 

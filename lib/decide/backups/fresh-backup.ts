@@ -14,6 +14,7 @@ import type { GuestState } from '../../model/state/state.ts';
 import { formatSize } from '../../util/units.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, pass } from '../gate.ts';
+import { missingStorageAdvice } from '../target/storage-advice.ts';
 import {
   freeingAdvice,
   hasReserve,
@@ -54,7 +55,7 @@ export function planFreshBackup(
   const gate = fail(
     'backup',
     `${current.node} cannot write a fresh backup for another node to ${backupStoragesText(guest, current.cluster)}`,
-    `compare backup.storage with \`pvesm status\` on ${current.node}, and run \`proxwarden doctor\``,
+    `compare backup.storage with \`pvesm status\` on ${current.node}`,
   );
   return plans.find((plan) => plan.gate.ok) ?? plans[0] ?? { gate, storage: first };
 }
@@ -98,7 +99,14 @@ export function freshBackupGate(
 ): Gate {
   const { node } = current;
   const storage = view.storages.find((s) => s.node === node && s.storage === id);
-  const fix = `compare backup.storage with \`pvesm status\` on ${node}; if it is active there, run \`proxwarden doctor\``;
+  const fix =
+    storage === undefined
+      ? missingStorageAdvice(
+          'backup.storage',
+          'backup',
+          view.storages.filter((s) => s.node === node),
+        )
+      : `compare backup.storage with \`pvesm status\` on ${node}`;
   if (storage === undefined)
     return fail(
       'backup',

@@ -176,7 +176,7 @@ function moreEndpoints({ nodes, endpoints }: ClusterView): string | null {
   const others = nodes.filter((node) => !endpoints.some(({ endpoint }) => isEndpointOfNode(node, endpoint)));
   return others.length === 0
     ? null
-    : `run \`proxwarden init\`, or add to api.endpoints: ${others.map(({ name, ip }) => (ip == null ? name : apiUrlAt(ip))).join(', ')}`;
+    : `add to api.endpoints: ${others.map(({ name, ip }) => (ip == null ? name : apiUrlAt(ip))).join(', ')}`;
 }
 
 function untestedVersionObstacle(versions: readonly string[]): GuardObstacle {

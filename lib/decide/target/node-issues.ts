@@ -56,6 +56,7 @@ export function targetIssues(
     ...hostPathIssues(guest, archived, target),
   ];
 }
+import { missingStorageAdvice } from './storage-advice.ts';
 
 /** Issues of host paths that the restored config keeps. Only the root shell shows whether they exist. */
 function hostPathIssues(
@@ -85,10 +86,18 @@ function storageIssues(
   const used = new Map<string, Mount[]>([[failover.restoreStorage, []]]);
   for (const mount of volumes) addTo(used, storageForDisk(failover, mount.key), mount);
   return [...used].flatMap(([name, mounts]): RestoreIssue[] => {
-    const compare = `compare failover.restoreStorage with \`pvesm status\` on ${node}; if it is active there, run \`proxwarden doctor\``;
     const storage = storages.find((s) => s.storage === name);
-    if (storage === undefined) return [blockingIssue(`storage ${name} was not found`, compare)];
-    if (!storage.active) return [blockingIssue(`storage ${name} is not active`, compare)];
+    if (storage === undefined)
+      return [
+        blockingIssue(
+          `storage ${name} was not found`,
+          missingStorageAdvice('failover.restoreStorage', content, storages),
+        ),
+      ];
+    if (!storage.active)
+      return [
+        blockingIssue(`storage ${name} is not active`, `find the cause with \`pvesm status\` on ${node}`),
+      ];
     if (!storage.content.includes(content))
       return [
         blockingIssue(

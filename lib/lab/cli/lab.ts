@@ -18,6 +18,7 @@ import { labSettingsFor, type LabSettings } from '../control/inventory.ts';
 import { LAB_VERBS, type LabReport } from '../control/protocol.ts';
 import { labDirectory, labOf, readRunFile, refuseSecondLab } from '../control/runfile.ts';
 import { topologyFromFlags } from '../control/topology.ts';
+import { refuseOtherDirectory, rememberLab } from './last-lab.ts';
 
 export const ACTIONS = ['up', 'status', 'down', ...LAB_VERBS] as const;
 export const EXAMPLE = 'inventory/example';
@@ -53,6 +54,7 @@ export async function runLab(args: LabArgs, invocation: Invocation, root: string
       pve: args.pve,
       startSeconds: args.startSeconds,
     });
+    rememberLab(ground.dir, runtime);
     printText(
       io,
       greeting(ground, {
@@ -74,6 +76,7 @@ export async function runLab(args: LabArgs, invocation: Invocation, root: string
     await running.close();
     return EXIT.ok;
   }
+  await refuseOtherDirectory(dir, runtime);
   const client = await connectLab(dir, { signal });
   if (args.action === 'down') {
     printText(io, await client.down());

@@ -28,7 +28,9 @@ export async function connectLab(
 ): Promise<LabClient> {
   const run = await readRunFile(resolve(dir));
   if (run === null) {
-    throw new InputError(`no lab is running for ${dir}`, { hint: 'start one with `proxwarden lab up`' });
+    throw new InputError(`no lab is running for ${dir}`, {
+      hint: 'start one with `proxwarden lab up`, or name the directory of a running one with --inventory',
+    });
   }
   const { control, token } = run;
   async function ask<T>(method: 'GET' | 'POST', path: string, schema: z.ZodType<T>): Promise<T> {

@@ -200,11 +200,11 @@ export const StoredState = z.object({
         announced: z.array(z.number()),
         /** All guests at the last poll. */
         seen: z.array(z.number()).optional(),
-        /** Unlisted guests with the MAC address of a protected one. */
-        duplicates: z.array(z.number()).optional(),
       }),
     )
     .optional(),
+  /** By cluster: the unlisted guests that have the MAC address of a protected one. Nothing advises protecting them. */
+  duplicates: z.record(z.string(), z.array(z.number())).optional(),
   /** The latest changes of guests' names, oldest first (state/rename.ts). */
   renames: z.array(z.object({ at: z.number(), from: z.string(), to: z.string() })).optional(),
   /** While everything is paused, ProxWarden does nothing automatically. */

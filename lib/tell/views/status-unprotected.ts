@@ -13,7 +13,7 @@ const MAX_NAMED = 20;
 /** One line for each reason. Stopped guests, ProxWarden's copies and guests of Proxmox HA need no entry. */
 export function unprotectedLines(
   { guests, notify }: Pick<Inventory, 'guests' | 'notify'>,
-  state: Pick<State, 'containers' | 'knownVmids' | 'proxmoxTestedAt'>,
+  state: Pick<State, 'containers' | 'duplicates' | 'proxmoxTestedAt'>,
   observation: Observation | null,
 ): string[] {
   const entries = Object.values(guests);

@@ -96,6 +96,13 @@ for (const [what, world, extra] of [
     assert.deepEqual([inventory().notify.to.map(({ name }) => name), stage.ntfy.received], [['proxmox'], []]);
   });
 
+test('init --all-nodes --yes needs no endpoint or password without a terminal', async (t) => {
+  const { run, nodes, inventory } = await nodeHome(t);
+  const { code, text } = await run('init --all-nodes --yes', null);
+  assert.deepEqual([code, nodes.installations], [0, 1], text);
+  assert.deepEqual(Object.keys(inventory().guests).toSorted(), ['db', 'web']);
+});
+
 for (const line of ['init --yes', 'init --all-nodes=false'])
   test(`${line} installs nothing on other nodes`, async (t) => {
     const { run, dir } = await nodeHome(t);

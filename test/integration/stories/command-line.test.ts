@@ -5,6 +5,22 @@ import { AUTOMATIC, KINDS, playHome } from './one-guest.ts';
 
 const DB = "vmid: 102, nodes: [pve2], checks: [tcp: '10.0.0.102:5432']";
 
+for (const [typed, advised] of [
+  ['failover web pve2 --planned', 'failover web --to pve2 --planned'],
+  ['failover pve1 --planned', 'status'],
+  ['maintenance --for 1h pve1', 'maintenance --for 1h --node pve1'],
+  ['cleanup web pve2', 'cleanup web'],
+] as const)
+  test(`${typed} advises ${advised}`, () =>
+    playHome({}, [
+      'cron',
+      `run ${typed}`,
+      'expect exit 2',
+      `expect said /.proxwarden ${advised}[^ ]/`,
+      `run ${advised}`,
+      'expect exit 0',
+    ]));
+
 for (const flags of ['--for 55s --every 20s', '--detach', '--changes-only'])
   test(`check-and-failover ${flags} logs a lasting outage once an hour, and its end`, () =>
     playHome({}, [

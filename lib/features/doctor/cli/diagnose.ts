@@ -2,7 +2,6 @@
 
 import type { Invocation } from '../../../cli/command.ts';
 import { connectCluster, withMovedEndpoints } from '../../../cli/connect.ts';
-import { findTrackedFiles } from '../../../cli/tracked-files.ts';
 import { clustersOf } from '../../../decide/copies/clusters-and-vmids.ts';
 import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
 import { dataOf } from '../../../model/operation.ts';
@@ -17,7 +16,7 @@ import { messageOf, ProxwardenError } from '../../../util/errors.ts';
 import { diagnose, type Diagnosis } from '../decide/diagnose.ts';
 import type { DoctorFacts, HostFacts } from '../decide/facts.ts';
 import { collectFacts, type ClusterAccess } from '../observe/collect-facts.ts';
-import { runnerFacts } from '../observe/runner-facts.ts';
+import { handWrittenClusters, runnerFacts } from '../observe/runner-facts.ts';
 
 export interface DiagnosisInput {
   readonly inventory: Inventory;
@@ -27,11 +26,13 @@ export interface DiagnosisInput {
   readonly cluster: string | undefined;
   /** Check only these guests; undefined: all guests. */
   readonly only: ReadonlySet<string> | undefined;
+  /** Only the command `doctor` asks git, so that the service's runs start no process for it. */
+  readonly tracked?: HostFacts['tracked'];
 }
 
 /** Returns the facts and the findings about them. A cluster without usable credentials is a finding. */
 export async function runDiagnosis(
-  { inventory, stateDir, cluster, only }: DiagnosisInput,
+  { inventory, stateDir, cluster, only, tracked = [] }: DiagnosisInput,
   invocation: Invocation,
 ): Promise<{ readonly facts: DoctorFacts; readonly diagnosis: Diagnosis }> {
   const { runtime, signal } = invocation;
@@ -49,8 +50,11 @@ export async function runDiagnosis(
   for (const config of Object.values(inventory.clusters))
     if (wanted.has(config.name) || wanted.has(config.pair?.peer.cluster ?? ''))
       access.set(config.name, await openAccess(config, inventory, invocation));
-  const tracked = await findTrackedFiles(inventory, stateDir, invocation);
-  let runner: HostFacts = { ...(await runnerFacts(stateDir, runtime)), tracked };
+  let runner: HostFacts = {
+    ...(await runnerFacts(stateDir, runtime)),
+    tracked,
+    handWritten: handWrittenClusters(inventory),
+  };
   let state = emptyState();
   let drilled: DoctorFacts['drilled'];
   let drilling: DoctorFacts['drilling'];

@@ -5,6 +5,7 @@ import { stateDir, type CommonArgs } from '../../../cli/directories.ts';
 import { openInventory } from '../../../cli/open-inventory.ts';
 import { selectGuests } from '../../../cli/select-guests.ts';
 import { printWarnings } from '../../../cli/terminal/print.ts';
+import { findTrackedFiles } from '../../../cli/tracked-files.ts';
 import { toJson } from '../../../tell/formats/json.ts';
 import { EXIT, type ExitCode } from '../../../util/errors.ts';
 import { briefReport } from '../tell/brief.ts';
@@ -20,10 +21,12 @@ interface DoctorArgs extends CommonArgs {
 export async function runDoctor(args: DoctorArgs, invocation: Invocation): Promise<ExitCode> {
   const { io } = invocation;
   const inventory = await openInventory(args, invocation);
+  const state = stateDir(args, invocation);
   const { facts, diagnosis } = await runDiagnosis(
     {
       inventory,
-      stateDir: stateDir(args, invocation),
+      stateDir: state,
+      tracked: await findTrackedFiles(inventory, state, invocation),
       cluster: args.cluster,
       only: selectGuests(inventory, args.names, args.cluster),
     },

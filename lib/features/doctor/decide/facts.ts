@@ -126,6 +126,8 @@ export interface HostFacts {
   readonly stateProblem: string | null;
   /** How suitable the state directory's file system is, and its type (null: unknown). */
   readonly stateFs: FileSystemSupport & { readonly type: string | null };
+  /** The clusters whose file `init` has not written. It would change more of that file than one setting. */
+  readonly handWritten?: readonly string[];
   /** The secrets and the state that git tracks. */
   readonly tracked?: readonly {
     readonly kind: 'secret' | 'state';

@@ -1,6 +1,7 @@
 /** Writes the report as one HTML page that loads no font, picture or script from elsewhere. Pure. */
 
 import { INTERNAL } from '../../../model/internal.ts';
+import { counted } from '../../../util/text.ts';
 import { groupedFindings, kindText } from '../../doctor/tell/doctor.ts';
 import { liveHead, LIVE_SCRIPT } from './auto-refresh.ts';
 import { badge, prose, time, type Severity } from './components.ts';
@@ -18,6 +19,12 @@ import { findingTexts, headline, nodeFacts, originText, stateOf } from './summar
 export function reportPage(report: Report): string {
   const { containers, findings, operations, period, looked } = report;
   const outages = containers.reduce((sum, guest) => sum + guest.outages.length, 0);
+  const title =
+    findings.length === 0
+      ? headline(report)
+      : `${headline(report)}, ${counted(findings.length, 'thing')} to fix`;
+  // During an outage, the page must stay short enough for a phone.
+  const showsFindings = findings.length > 0 && stateOf(report) !== 'bad';
   return `<!doctype html>\n${
     html`<html lang="en" data-at="${report.at}">
       <head>
@@ -26,7 +33,7 @@ export function reportPage(report: Report): string {
         ${liveHead(stateOf(report))}
         <meta name="referrer" content="no-referrer" />
         <meta name="color-scheme" content="light dark" />
-        <title>${headline(report)} – ProxWarden</title>
+        <title>${title} – ProxWarden</title>
         <style>
           ${new Html(STYLE)}
         </style>
@@ -38,7 +45,7 @@ export function reportPage(report: Report): string {
             This page has not been updated since ${time(report.at)}. Check that the ProxWarden host is
             running.
           </p>
-          <h1 class="${stateOf(report)}">ProxWarden: ${headline(report)}</h1>
+          <h1 class="${stateOf(report)}">ProxWarden: ${title}</h1>
           <p class="soft small">${originText(report)}</p>
           ${incidentsOf(report).map(incidentCard)}
           ${report[INTERNAL].remarks.map((text) => html`<p class="notice">${prose(text)}</p>`)}
@@ -52,7 +59,7 @@ export function reportPage(report: Report): string {
           ${nodeList(report)}
           ${folded('outages', `${titleFor('Outages', period)} (${outages})`, outageList(report))}
           ${folded('operations', `${titleFor('Operations', period)} (${operations.length})`, timeline(operations))}
-          ${looked ? folded('mend', `To fix (${findings.length})`, findingsList(report)) : null}
+          ${looked ? folded('mend', `To fix (${findings.length})`, findingsList(report), showsFindings) : null}
           ${looked ? folded('audit', 'Predictions', predictionList(report)) : null}
         </main>
         <footer>
@@ -74,8 +81,8 @@ function incidentCard({ title, isOutage, steps, reasons }: Incident): Html {
   </section>`;
 }
 
-function folded(id: string, title: string, body: Html): Html {
-  return html`<details class="section" id="${id}">
+function folded(id: string, title: string, body: Html, isOpen = false): Html {
+  return html`<details class="section" ${new Html(`id="${id}"${isOpen ? ' open' : ''}`)}>
     <summary><h2>${title}</h2></summary>
     ${body}
   </details>`;

@@ -38,6 +38,7 @@ import { unreadError } from './init/plan.ts';
 import { asksForStep, tellDone, runSingleStep, tellPeer } from './init/single-steps.ts';
 import { initJson, initSummary } from './init/summary.ts';
 import type { InitArgs, InitContext, InitResult } from './init/types.ts';
+import { watchForEdits } from './init/uncommitted.ts';
 
 export async function runInit(args: InitArgs, invocation: Invocation, commands: Commands): Promise<ExitCode> {
   const context: InitContext = {
@@ -49,10 +50,12 @@ export async function runInit(args: InitArgs, invocation: Invocation, commands: 
     rootPasswords: new Map(),
   };
   if (args.dryRun || args.print) return runSteps(args, context, commands);
+  const reportEdits = watchForEdits(context);
   let code: ExitCode;
   try {
     code = await runSteps(args, context, commands);
   } finally {
+    reportEdits();
     await shareWithService(context);
   }
   if (code !== EXIT.ok || !(await serviceLacksRoot(context))) return code;

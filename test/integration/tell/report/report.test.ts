@@ -86,6 +86,27 @@ test('predictions appear only in their folded section', () => {
   assert.equal(predictions.match(/pve1 fails/g)?.length, 1);
 });
 
+test('the headline counts the things to fix, and their list is open unless a guest is down', () => {
+  const finding = {
+    id: 'notify-none',
+    level: 'warn',
+    cluster: null,
+    kind: 'runner',
+    name: 'host',
+    text: 'text',
+    fix: null,
+    commands: [],
+  } as const;
+  const down = { ...report, looked: true, findings: [finding] };
+  const up = {
+    ...down,
+    containers: report.containers.filter(({ verdict, error }) => verdict === 'healthy' && error === null),
+  };
+  const isOpen = (shown: Report): boolean => /id="mend" open/.test(reportPage(shown));
+  assert.match(reportPage(up), /<h1 .*, 1 thing to fix<\/h1>/);
+  assert.deepEqual([up, down, { ...up, findings: [] }].map(isOpen), [true, false, false]);
+});
+
 test('the report of a month has only its days, outages and operations', async () => {
   const input = await sampleInput();
   const of = (month: string): Report => buildReport({ ...input, period: monthPeriod(month, input.now) });

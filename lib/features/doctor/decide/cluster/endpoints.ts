@@ -27,7 +27,7 @@ export function checkEndpoints(context: DoctorContext): DoctorFinding[] {
       ...checkCertificate(cluster, endpoint, context.facts.at),
     ]),
     ...checkPinning(cluster),
-    ...checkRedundancy(cluster),
+    ...checkRedundancy(cluster, context),
   ]);
 }
 
@@ -233,7 +233,7 @@ function checkCertificate(cluster: ClusterContext, endpoint: EndpointFacts, now:
 }
 
 /** Reports a missing second endpoint: when the only one fails with its node, the cluster can't be queried. */
-function checkRedundancy(cluster: ClusterContext): DoctorFinding[] {
+function checkRedundancy(cluster: ClusterContext, { facts: { runner } }: DoctorContext): DoctorFinding[] {
   const { facts, view, config } = cluster;
   if (view === null || view.standalone) return [];
   const known = new Set(facts.endpoints.map((e) => e.node));
@@ -252,7 +252,7 @@ function checkRedundancy(cluster: ClusterContext): DoctorFinding[] {
         isSingle
           ? `${config.endpoints[0] ?? ''} is the only endpoint; if its node failed, the cluster would be unreachable and no failover would be possible`
           : `${listed(without.map((n) => n.name))} ${without.length === 1 ? 'is' : 'are'} not in api.endpoints; if the other nodes failed, the cluster would be unreachable`,
-        `run \`proxwarden init\`, or add to api.endpoints: ${add.join(', ')}`,
+        `${runner.handWritten?.includes(cluster.name) === true ? '' : 'run `proxwarden init`, or '}add to api.endpoints: ${add.join(', ')}`,
       ),
       level: isSingle ? 'fail' : 'warn',
     },

@@ -1,5 +1,6 @@
 /** Checks the ProxWarden host, and the canaries that distinguish its own network problems from the cluster's. Pure. */
 
+import { TARGET_EXAMPLE } from '../../../../decide/alert-targets.ts';
 import {
   countLifetimeMs,
   measuredIntervalMs,
@@ -141,7 +142,7 @@ function checkAlertTarget({ inventory }: DoctorContext, about: Subject): DoctorF
       'notify-none',
       about,
       'no notification target is set, so ProxWarden cannot notify you of an outage',
-      'add a target to the inventory, such as `notify: { to: [ ntfy: https://ntfy.sh/SECRET-TOPIC ] }`, then run `proxwarden notify test`',
+      `add a target to the inventory, such as \`${TARGET_EXAMPLE}\`, then run \`proxwarden notify test\``,
     ),
   ];
 }
@@ -258,7 +259,7 @@ export function checkCanaries(context: DoctorContext): DoctorFinding[] {
           'canaries-none',
           about,
           'no canaries are set; if the ProxWarden host lost its network, every service would appear to be down',
-          fix,
+          `${fix}, as in \`canaries: [ping:10.0.0.1, ping:10.0.0.9]\``,
         ),
       );
     if (canaries.length === 1)

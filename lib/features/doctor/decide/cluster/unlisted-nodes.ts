@@ -5,21 +5,25 @@ import { finding, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, FindingId } from '../facts.ts';
 import type { Consequence } from '../predictions/consequence.ts';
 
-export function checkUnlistedNodes({ inventory, clusters }: DoctorContext): DoctorFinding[] {
+export function checkUnlistedNodes({ inventory, clusters, facts }: DoctorContext): DoctorFinding[] {
   return clusters.flatMap(({ name: cluster, view, facts: { endpoints } }) =>
     (view?.nodes ?? [])
       .filter(({ name }) => isUnlistedNode(inventory, cluster, name))
       // An endpoint that does not respond may be the node's.
       .filter(({ name }) => endpoints.every(({ ok, node }) => ok && node !== name))
-      .map(({ name }) =>
-        finding(
-          'node-unlisted',
-          { cluster, kind: 'node', name },
-          'the node is not in the inventory',
-          'to use it for failovers, run:',
-          ['proxwarden init'],
-        ),
-      ),
+      .map(({ name }) => {
+        const about = { cluster, kind: 'node', name } as const;
+        const text = 'the node is not in the inventory';
+        const targets = view?.nodes.map((node) => node.name).join(', ') ?? name;
+        return facts.runner.handWritten?.includes(cluster) === true
+          ? finding(
+              'node-unlisted',
+              about,
+              text,
+              `to use it for failovers, give the guests \`nodes: [${targets}]\``,
+            )
+          : finding('node-unlisted', about, text, 'to use it for failovers, run:', ['proxwarden init']);
+      }),
   );
 }
 

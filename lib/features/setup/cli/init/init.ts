@@ -90,12 +90,13 @@ async function generate(context: InitContext): Promise<InitResult> {
   if (flags.cluster !== undefined) inventoryFileFor(flags.cluster, dir, existing);
   const givenPeer = flags.peer === undefined ? null : endpointFromFlag(flags.peer, 'the value of --peer');
   const namesLogin = flags.endpoint.length > 0 || (flags.token ?? flags.passwordFile) !== undefined;
-  const local = existing === null && asker !== null && !namesLogin ? await localRoot(context) : null;
+  const local =
+    existing === null && (asker !== null || flags.yes) && !namesLogin ? await localRoot(context) : null;
   const given = local === null ? await resolveEndpoints(context, existing) : [local.endpoint];
   const known = findClusterByEndpoint(given, existing);
   if (known !== null && existing !== null && givenPeer === null)
     return addNewGuests(known, existing, context);
-  if (asker === null) requireFlags(flags);
+  if (asker === null && local === null) requireFlags(flags);
   const contact = await makeContact(given, context, local?.ticket);
   const cluster = flags.cluster ?? clusterNameOf(contact.names);
   inventoryFileFor(cluster, dir, existing);

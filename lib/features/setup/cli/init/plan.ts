@@ -12,6 +12,8 @@ export const PLAN_QUESTION = 'Apply these changes?';
 export interface Change {
   /** As the operator sees it before the question. */
   readonly text: string;
+  /** What follows from it, in whole sentences. */
+  readonly effects?: readonly string[];
   /** The node that this change shows to be a new installation. */
   readonly newNode?: string;
   /** The edits of all changes are written together, before the first `apply`. */
@@ -37,7 +39,10 @@ export function editableChange({ text, edits }: Difference, { log }: InitContext
 }
 
 export function planLines(changes: readonly Change[]): string[] {
-  return changes.map(({ text }) => `  - ${text}`);
+  return changes.flatMap(({ text, effects = [] }) => [
+    `  - ${text}`,
+    ...effects.map((line) => `    ${line}`),
+  ]);
 }
 
 export async function applyChanges(changes: readonly Change[], { log }: InitContext): Promise<void> {

@@ -44,7 +44,7 @@ export function initialSetupCommands({
   return {
     commands: privilegeCommands(PROXWARDEN_USER, storages, false),
     about: [
-      'Run these commands as root on any node. The last one shows the token only once. Enter it when `init` asks for it.',
+      'Run these commands as root on any node. The last one shows the token only once. Enter it when `init` asks for it, or store it in the file that api.token names.',
       PVE8_NOTE,
       SDN_NOTE,
       ...(backupStorage === undefined || restoreStorage === undefined

@@ -124,12 +124,12 @@ async function trustByPrompt(
   context: InitContext,
 ): Promise<EndpointTrust> {
   const { asker, log } = context;
-  const unconfirmedError = untrustedError(endpoint, shown, 'it was not confirmed');
-  if (asker === null) throw unconfirmedError;
   const tls: Tls =
     shown.distrusted === null ? { kind: 'system' } : { kind: 'fingerprint', sha256: [shown.sha256] };
   if (isLocalCertificate(shown.sha256))
     return { tls, written: tls, ca: undefined, shown, how: 'read on the node itself' };
+  const unconfirmedError = untrustedError(endpoint, shown, 'it was not confirmed');
+  if (asker === null) throw unconfirmedError;
   log(`${endpoint} presents this certificate (nothing has been sent yet):`);
   // In two halves, so that it fits on a line and can be compared by eye.
   log(`  SHA-256    ${shown.sha256.slice(0, 48)}`);

@@ -64,7 +64,7 @@ export function readinessLines(diagnosed: SetupDiagnosis, standalone: boolean): 
       ? 'Automatic failover is on.'
       : ready.every(({ failover }) => !failover.auto)
         ? 'Automatic failover is off.'
-        : `Failover needs your confirmation for ${manual.length} of them (\`proxwarden audit\` shows why).`;
+        : `After a node failure, you confirm the failover of ${manual.length} of them (\`proxwarden audit\` shows why).`;
   const reasons = groupBy(others, (guest) =>
     guest.mode === 'off'
       ? 'the inventory sets `mode: off`'

@@ -32,7 +32,7 @@ export async function runGuidedSetup(setup: GuidedSetup): Promise<SetupOutcome> 
   applyAutoFlag(setup, diagnosed);
   if (context.flags.auto) await offerWatchdog(diagnosed.inventory, context);
   const service = await startMonitoring(setup);
-  const unalerted = whyNobodyIsAlerted(diagnosed.inventory, diagnosed.facts.state);
+  const unalerted = whyNobodyIsAlerted(diagnosed.inventory, diagnosed.facts.state, 'Run `proxwarden init`.');
   const lines = [
     ...(await closingAssessment(diagnosed, setup)),
     ...untestedLines(diagnosed),

@@ -7,7 +7,7 @@ import { listed } from '../../../../../util/text.ts';
 import { grantMissingPrivileges } from '../access/privileges.ts';
 import { storagesUsedIn, withRootClient } from '../access/update-privileges.ts';
 import { askOrDecline } from '../ask.ts';
-import { applyChanges } from '../plan.ts';
+import { applyChanges, planLines } from '../plan.ts';
 import type { InitContext, InitResult } from '../types.ts';
 import { planGuests } from './guests.ts';
 import { offerPrivileges, withKnownCluster, type KnownCluster } from './known-cluster.ts';
@@ -35,6 +35,8 @@ export function addNewGuests(
       compares: 'new guests',
     });
     const { leftOut, containers } = result.draft;
+    const additions = changes.filter(({ effects = [] }) => effects.length > 0);
+    if (additions.length > 0) log(['ProxWarden will:', ...planLines(additions)].join('\n'));
     if (own.length > 0) {
       const storages = [...storagesUsedIn(inventory, cluster.name), ...own];
       await withRootClient(cluster, context, (root) =>

@@ -21,7 +21,7 @@ export function chooseGuests(
       log(
         `Skipping ${plainText(listed(removed.map(labelWithName)))}, which you removed from the inventory. To undo that, run \`${addGuestsCommand(inventory, cluster, removed)}\`.`,
       );
-    const { duplicates = [] } = state?.knownVmids?.[cluster] ?? {};
+    const duplicates = state?.duplicates?.[cluster] ?? [];
     return (vmid) => !isListed(vmid) && !wasListed(vmid) && !duplicates.includes(vmid);
   }
   const vmidsOf = (word: string): number[] =>

@@ -3,6 +3,7 @@
 import { loadValidParts } from '../../../../../inventory/load.ts';
 import { nodeKey } from '../../../../../model/cluster/node-key.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
+import { failureOutlook } from '../../../../../tell/views/failure-outlook.ts';
 import { listed, plainText } from '../../../../../util/text.ts';
 import type { Difference } from '../../../decide/differences/difference.ts';
 import type { Members } from '../../../decide/differences/members.ts';
@@ -182,10 +183,18 @@ function planNewFile(
     return { result: { ...common, text: '', reviews: 0, file: cluster.file }, changes: [], storages: [] };
   const text = additionalFileText(draft);
   const names = draft.containers.map(({ name }) => name);
+  const after = loadValidParts(dir, invocation.runtime, [{ file, text }]);
+  const added = Object.values(after.guests).filter(
+    ({ name, mode }) => names.includes(name) && mode === 'protect',
+  );
   return {
     result: { ...common, text, reviews: countReviewMarks(text), file },
     changes: [
-      { text: `add ${listed(names, 20)} to the inventory`, apply: () => writeInventoryFile(file, dir, text) },
+      {
+        text: `add ${listed(names, 20)} to the inventory`,
+        effects: failureOutlook(after, added),
+        apply: () => writeInventoryFile(file, dir, text),
+      },
     ],
     storages: [draft.backupStorage, draft.restoreStorage].flatMap(({ byGuest = [] }) =>
       [...byGuest].flatMap(([, own]) => storagesOfChoice({ ...own, review: null })),

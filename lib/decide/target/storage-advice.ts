@@ -1,0 +1,12 @@
+/** Advice for a storage that the inventory names, and that a node does not list. Pure. */
+
+import type { StorageView } from '../../model/cluster/storage.ts';
+import { listed } from '../../util/text.ts';
+
+/** `storages`: those that the token sees on the nodes concerned. `content`: what the storage of `key` has to accept. */
+export function missingStorageAdvice(key: string, content: string, storages: readonly StorageView[]): string {
+  const names = new Set(storages.flatMap((each) => (each.content.includes(content) ? each.storage : [])));
+  const choices =
+    names.size === 0 ? '' : `, such as ${listed([...names].toSorted()).replace(' and ', ' or ')}`;
+  return `set ${key} to a storage that exists there${choices}; if \`pvesm status\` lists it, give the token access with \`proxwarden init --rights\``;
+}
