@@ -1,82 +1,73 @@
-/** Enters the README's four uses line by line, in a git repository that has the lab's inventory. */
+/** Enters the README's first commands and its four uses line by line, in a shell and with an empty home directory. */
 
 import assert from 'node:assert/strict';
-import { execSync } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { scratchFolder } from '../scratch.ts';
-import { proxwarden, told } from '../support/e2e/stage.ts';
+import { COMMAND } from '../support/e2e/stage.ts';
 import { freeBase } from '../support/lab/sockets.ts';
 
-/** What the README's comments promise, by the start of the command. */
+/** What the README's comments promise, by a part of the line. */
 const RESULTS: Readonly<Record<string, RegExp>> = {
-  zx: /^db +protect +healthy/m,
-  'check db --count': /unhealthy +1 of 3/,
-  'failover db --plan ': /db is running on pve1/,
-  'check-and-failover': /5 of 5 guests healthy/,
-  status: /^db .*pve1/m,
-  restore: /CT 901/,
+  'proxwarden check\n': /^db +protect +healthy/m,
+  'script recover.mjs': /db is running on pve1/,
+  'check-and-failover  ': /5 of 5 guests healthy/,
+  'status db': /^db .*pve1/m,
+  'restore db': /CT 901/,
   validate: /gains protection\nwiki/,
   'failover web --plan ': /web is running on pve3/,
-  'lab down': /the lab is down/,
+  'lab down\n': /the lab is down/,
 };
 
-/** The commands of a line, which may be a list or a `for` loop. */
-function simpleCommands(line: string): string[] {
-  const [, rounds = '1', body = line] = /^for i in (.*?); do (.*); done$/.exec(line) ?? [];
-  return rounds.split(' ').flatMap(() => body.split(/; | && /));
-}
-
 test('the four uses of the README work in the lab', async (t) => {
-  const cwd = scratchFolder('readme');
-  t.after(async () => {
-    await proxwarden(['lab', 'down'], { cwd });
-    rmSync(cwd, { recursive: true, force: true });
-  });
-  const section = /^## Four uses$.*?^## /ms.exec(readFileSync('README.md', 'utf8'))?.[0] ?? '';
-  const lines = [...section.matchAll(/```sh\n(.*?)\n```/gs)].flatMap(([, block = '']) => block.split('\n'));
-  // Other tests use the default ports.
-  const portBase = String(await freeBase());
-  const env: Record<string, string> = {};
-  const outputs: (readonly [command: string, output: string])[] = [];
-
-  const enter = async (command: string): Promise<void> => {
-    const plan = /--plan (\w+)/.exec(outputs.at(-1)?.[1] ?? '')?.[1] ?? '';
-    const words = [...command.replace(' ID', ` ${plan}`).matchAll(/"(.*?)"|\S+/g)].map(
-      ([word, quoted]) => quoted ?? word,
-    );
-    if (command.startsWith('lab up')) words.push('--port-base', portBase, '--speed', '20');
-    const ran = await proxwarden(words, { cwd, env, limitMs: 180_000 });
-    assert.equal(
-      ran.code,
-      /--for|--against|--dry-run|--count|^decide/.test(command) ? 3 : 0,
-      `${command}: ${told(ran)}`,
-    );
-    outputs.push([command, ran.stdout + ran.stderr]);
-    if (outputs.length === 1)
-      execSync(
-        "git init -q && git add . ':!*/.lab/*' && git -c user.name=test -c user.email=test@example.org commit -qm lab",
-        { cwd },
-      );
+  const home = scratchFolder('readme');
+  const cwd = join(home, 'clone');
+  const variables = join(home, 'variables');
+  /** Exported variables last until the next line. */
+  const enter = (line: string): { readonly code: number | null; readonly output: string } => {
+    const script = `. ${variables}\n${line}\ncode=$?; export -p > ${variables}; exit $code`;
+    const env = { HOME: home, PATH: `${dirname(process.execPath)}:/usr/bin:/bin` };
+    const ran = spawnSync('bash', ['-c', script], { cwd, env, encoding: 'utf8', timeout: 180_000 });
+    return { code: ran.status, output: ran.stdout + ran.stderr };
   };
+  t.after(() => {
+    enter('proxwarden lab down');
+    rmSync(home, { recursive: true, force: true });
+  });
 
-  for (const line of lines) assert.ok(line.length <= 80, line);
-  for (const line of lines.flatMap(simpleCommands)) {
-    const [, name, value = ''] = /^export (\w+)=(\S+)$/.exec(line) ?? [];
-    // e2e/steps-script tests that `npm run` passes its arguments on.
-    const command = /^(?:npx proxwarden|npm run) ([^#]+)/.exec(line)?.[1]?.replace(' -- ', ' ');
-    if (name !== undefined) env[name] = value;
-    else if (line.includes('npx zx')) {
-      // The scripts are in this clone.
-      const inventory = join(cwd, env['PROXWARDEN_INVENTORY'] ?? '');
-      outputs.push([
-        'zx',
-        execSync(line, { env: { ...process.env, PROXWARDEN_INVENTORY: inventory }, encoding: 'utf8' }),
-      ]);
-    } else if (command === undefined) execSync(line, { cwd });
-    else await enter(command.trim());
+  // A clone after `npm ci`, which the tier `installed` runs. Other tests use the lab's default ports.
+  mkdirSync(cwd);
+  writeFileSync(variables, '');
+  cpSync(dirname(COMMAND), join(cwd, 'dist'), { recursive: true });
+  for (const path of ['.gitignore', 'package.json']) cpSync(path, join(cwd, path), { recursive: true });
+  const lab = `lab up --background --speed 20 --port-base ${await freeBase()}`;
+  const commit = 'git init -q && git add . && git -c user.name=a -c user.email=a@example.org commit -qm lab';
+  const cloned = enter(`node ${COMMAND} ${lab} && node ${COMMAND} lab down && ${commit}`);
+  assert.equal(cloned.code, 0, cloned.output);
+
+  const readme = readFileSync('README.md', 'utf8');
+  const text = (/^.*?^## /ms.exec(readme)?.[0] ?? '') + (/^## Four uses$.*?^## /ms.exec(readme)?.[0] ?? '');
+  const outputs: (readonly [line: string, output: string])[] = [];
+  for (const [, language, block = ''] of text.matchAll(/```(sh|js)\n(.*?)\n```/gs)) {
+    if (language === 'js') writeFileSync(join(cwd, /Save this as `(.*?)`/.exec(text)?.[1] ?? ''), block);
+    // e2e/lab-and-demo runs the demo.
+    for (const line of language === 'sh' ? block.split('\n') : []) {
+      assert.ok(line.length <= 80, line);
+      if (/^npm ci|^proxwarden demo/.test(line)) continue;
+      const plan = /--plan (\w+)/.exec(outputs.at(-1)?.[1] ?? '')?.[1] ?? '';
+      const { code, output } = enter(line.replace(' ID', ` ${plan}`).replace('lab up --background', lab));
+      assert.equal(code, /--for|--against|--dry-run/.test(line) ? 3 : 0, `${line}: ${output}`);
+      outputs.push([`${line}\n`, output]);
+    }
   }
-  for (const [start, result] of Object.entries(RESULTS))
-    assert.match(outputs.find(([command]) => command.startsWith(start))?.[1] ?? '', result, start);
+  for (const [part, result] of Object.entries(RESULTS))
+    assert.match(outputs.find(([line]) => line.includes(part))?.[1] ?? '', result, part);
+
+  const elsewhere = enter(
+    `unset PROXWARDEN_INVENTORY; proxwarden ${lab} && cd ~ && proxwarden lab break web`,
+  );
+  const [, advice = 'false'] = /`(export .*?)`/.exec(elsewhere.output) ?? [];
+  assert.equal(enter(`cd ~ && ${advice} && proxwarden lab break web`).code, 0, elsewhere.output);
 });

@@ -73,6 +73,15 @@ class Reader {
     stage.program = (start) => this.#start(start);
   }
 
+  /** The README starts in a clone, which `npm ci` builds. */
+  async enterClone(): Promise<void> {
+    await this.follow('sh', 'mkdir -p clone/dist && cd clone && install /dev/null dist/proxwarden.js');
+  }
+
+  untracked(): string {
+    return this.#shell('git -C ~/homelab ls-files --others --exclude-standard');
+  }
+
   /** Carries out a block or a comment. Returns the block's content as it should be. */
   async follow(kind: string, body: string): Promise<string> {
     const repository = join(this.#home, 'homelab');
@@ -80,8 +89,10 @@ class Reader {
     if (kind === 'console') return this.#transcript(lines);
     if (kind === 'text') return `${this.#display(this.#mails.join('\n'))}\n`;
     if (kind === 'sh') for (const line of lines) await this.#enter(line, [0]);
-    else if (kind === 'yaml') writeFileSync(join(repository, 'inventory', 'home.yaml'), body);
-    else if (kind === 'token') writeFileSync(join(repository, 'inventory', 'home.token'), `${TOKEN}\n`);
+    else if (kind === 'yaml')
+      writeFileSync(join(repository, 'inventory', 'home.yaml'), body.replace('/home/anna', this.#home));
+    else if (kind === 'token')
+      writeFileSync(body.trim().replace('~', this.#home), `${TOKEN}\n`, { flag: 'r+' });
     else if (kind === 'merge') this.#shell(`git push origin ${body.trim()}:main`);
     else if (kind === 'only') this.#only = new RegExp(body.trim());
     else if (kind === 'cron') this.#crontab += body;
@@ -92,8 +103,9 @@ class Reader {
   async #labStep(step: string): Promise<void> {
     const minutes = /^cron (\d+)$/.exec(step)?.[1];
     if (minutes === undefined) return this.#step(step);
-    const [, directory, flags] = /cd (\S+) && \S+ check-and-failover (.*)/.exec(this.#crontab) ?? [];
-    this.#shell(`cd ${directory ?? ''}`);
+    const [, directory, program, flags] =
+      /cd (\S+) && (\S+) check-and-failover (.*)/.exec(this.#crontab) ?? [];
+    this.#shell(`cd ${directory ?? ''} && test -L ${program ?? ''}`);
     const sync = /proxwarden sync.*/.exec(this.#crontab)?.[0];
     if (sync !== undefined) await this.#enter(sync, [0]);
     this.#mails = [];
@@ -132,7 +144,7 @@ class Reader {
 
   /** Keeps the working directory for the next line. */
   #shell(line: string, input = ''): string {
-    const script = `${line.replace(/ ([A-Z]+_URL)/, ` ${this.#stage.folder}/$1`)} && pwd`;
+    const script = `set -e\n${line.replace(/ ([A-Z]+_URL)/, ` ${this.#stage.folder}/$1`)}\n[ $? = 0 ]\npwd`;
     const options = { cwd: this.#cwd, env: this.#env, input, stdio: 'pipe', encoding: 'utf8' } as const;
     const output = execFileSync('bash', ['-c', script], options).trimEnd().split('\n');
     this.#cwd = output.pop() ?? '';
@@ -166,7 +178,8 @@ class Reader {
       io: { ...io, out: printer(true), err: printer(false), columns: COLUMNS },
       runtime: {
         ...runtime,
-        env: { ...this.#env, USER: 'anna' },
+        // Without git, for which the virtual clock cannot wait.
+        env: { ...this.#env, PATH: '/nonexistent', USER: 'anna' },
       },
     });
   }
@@ -192,23 +205,32 @@ test('the page leads from an empty repository to an automatic failover, and show
   assertCurrent(FILE, wanted);
 });
 
-test("the README's inventory and crontab line move a failed service, without a plug or a third node", async () => {
+test("the README's first example moves a failed service, and nothing but the inventory is there to commit", async () => {
   const readme = readFileSync('README.md', 'utf8');
   const stage = new Stage(WORLD, { inventory: '' });
   await playOn(stage, async (step) => {
     const reader = new Reader(stage, step);
-    await reader.follow(
-      'sh',
-      'mkdir -p homelab/inventory\nscp pve-root-ca.pem homelab/inventory/\ninstall -m 600 /dev/null homelab/inventory/home.token',
-    );
-    await reader.follow('token', '');
-    for (const [, language = '', code = ''] of readme.matchAll(PART))
-      if (['yaml', 'cron'].includes(language)) await reader.follow(language, code);
+    await reader.enterClone();
+    const [start = ''] = readme.split('## When a node fails');
+    for (const [, language = '', code = ''] of start.matchAll(PART)) {
+      // The sentence before the inventory has the reader save the token.
+      if (language === 'yaml')
+        await reader.follow('token', /Write the token into `(.*?)`/.exec(start)?.[1] ?? '');
+      // e2e/lab-and-demo runs the demo, which needs real time.
+      await reader.follow(language, code.replace(/^proxwarden demo.*\n/m, ''));
+    }
+    await reader.follow('lab', '[cron 1, break dns on pve1]');
+    const failedAt = stage.clock.now();
     await reader.follow(
       'lab',
-      '[cron 1, break dns on pve1, cron 1, expect no calls, cron 9, expect running dns on pve2, expect answers dns]',
+      '[cron 1, expect no calls, cron 9, expect running dns on pve2, expect answers dns]',
     );
+    assert.equal(reader.untracked(), 'inventory/home.yaml\ninventory/pve-root-ca.pem');
     const { operations } = openOperations(stage.stateOf(stage.who), { clock: stage.clock }).list();
+    // Real cron overlaps its commands, but here the failover waits for the minute after the restart.
+    const idleMs = (operations[1]?.createdAt ?? 0) - (operations[0]?.endedAt ?? 0);
+    const minutes = ((operations[1]?.endedAt ?? 0) - failedAt - idleMs) / 60_000;
+    assert.ok(minutes > 4 && minutes < 5, `the README promises about 4.5 min of downtime, not ${minutes}`);
     assert.deepEqual(
       operations.map(({ kind }) => kind),
       ['restart', 'failover'],

@@ -54,7 +54,8 @@ for (const document of DOCUMENTS) {
     for (const line of lines) {
       const words = line.split(/\s+/);
       const command = words.find((w) => !w.startsWith('-')) ?? '';
-      if (command === 'help') continue;
+      // A zx script fills the command in.
+      if (command === 'help' || command.startsWith('${')) continue;
       assert.ok(Object.hasOwn(COMMANDS, command), `${document} names \`proxwarden ${line}\``);
       const help = await helpOf(command);
       for (const flag of words.filter((w) => w.startsWith('--')))

@@ -35,16 +35,16 @@ const ports = examplePorts(stage.portBase);
 const nodesOfWeb = (): string[] =>
   stage.lab.running().flatMap(({ hostname, node }) => (hostname === 'web' ? node : []));
 
-// The repository has the README's inventory, and ignores the token.
+// The README's inventory, with the token outside the repository.
 const files = {
   '.gitconfig': '[user]\nname = Anna\nemail = anna@example.invalid\n[credential]\nhelper = store\n',
   '.git-credentials': `${SERVER.replace('//', `//owner:${gitea.token}@`)}\n`,
-  'homelab/.gitignore': '/state\n*.token\n',
-  'homelab/inventory/home.token': readFileSync(join(stage.dir, '.lab/token')),
+  'home.token': readFileSync(join(stage.dir, '.lab/token')),
   'homelab/inventory/pve-root-ca.pem': readFileSync(join(stage.dir, '.lab/ca.pem')),
   'homelab/inventory/home.yaml': blocksOf('README.md', 'yaml')
     .replaceAll(/10\.0\.0\.1(\d):8006/g, (_, node: string) => `127.0.0.1:${ports.api[`pve${node}`]}`)
     .replace('10.0.0.53:53', `127.0.0.1:${ports.dns}`)
+    .replace('/home/anna/.config', '/srv/anna')
     .replace('local-lvm', 'local'),
   // The nightly line would arrive at any point of the story.
   crontab: blocksOf('docs/cron.md', 'cron')
