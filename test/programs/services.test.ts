@@ -16,6 +16,7 @@ const EXPECTED: Record<keyof typeof SERVICES, { isMarked: boolean; notices: stri
   'a BusyBox CGI page': { isMarked: false, notices: BOTH },
   PostgreSQL: { isMarked: false, notices: BOTH },
   MariaDB: { isMarked: true, notices: ['killed'] },
+  MySQL: { isMarked: true, notices: ['killed'] },
   Redis: { isMarked: false, notices: BOTH },
   Mosquitto: { isMarked: false, notices: BOTH },
   dnsmasq: { isMarked: true, notices: BOTH },
@@ -28,7 +29,7 @@ const STAGE = `resolver=$(readlink -f /etc/resolv.conf)
 mount -t tmpfs none /run && mount -t tmpfs none /dev/shm && cd /run || exit
 [ -e "$resolver" ] || install -D /dev/null "$resolver"
 exec "$0" -`;
-const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/run' };
+const env = { PATH: '/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/run' };
 
 function whySkipped(programs: readonly string[]): string | false {
   if (spawnSync('unshare', [...NAMESPACES, 'true']).status !== 0) return 'needs root and namespaces';

@@ -23,6 +23,7 @@ export interface Service {
 }
 
 const AS_NOBODY = 'setpriv --reuid=65534 --regid=65534 --clear-groups';
+const MYSQL_OPTIONS = '--no-defaults --user=root --datadir=/run/data';
 const POSTGRES = '$(ls -d /usr/lib/postgresql/*/bin | tail -1)';
 const PHP_FPM = '$(ls /usr/sbin/php-fpm* | tail -1)';
 const MARIADB_OPTIONS = '--no-defaults --user=root --datadir=/run/data --innodb-log-file-size=4M';
@@ -80,6 +81,14 @@ export const SERVICES = {
     prepare: `mariadb-install-db ${MARIADB_OPTIONS} --skip-test-db --force`,
     server: `mariadbd ${MARIADB_OPTIONS} --socket=/run/socket --init-file=/run/users.sql`,
     client: `mariadb --no-defaults -h ${HOST} -u app -e 'select 1'`,
+    harmful: { tcp: `${HOST}:3306` },
+  },
+  MySQL: {
+    programs: ['mysqld', 'mysql_config_editor', 'mysql'],
+    files: { 'users.sql': "CREATE USER app@'%';\n" },
+    prepare: `mysqld ${MYSQL_OPTIONS} --initialize-insecure`,
+    server: `mysqld ${MYSQL_OPTIONS} --mysqlx=0 --socket=/run/socket --init-file=/run/users.sql`,
+    client: `mysql --no-defaults -h ${HOST} -u app -e 'select 1'`,
     harmful: { tcp: `${HOST}:3306` },
   },
   Redis: {

@@ -39,12 +39,13 @@ test('a closed port fails with either key', async () => {
     assert.equal((await probe({ ...TCP, port, ...key })).ok, false);
 });
 
-test('login sends one whole packet, and does not wait for the server', async (t) => {
+test('login sends two whole packets, and passes without a response', async (t) => {
   const server = halfOpen();
   const received = new Promise<Buffer>((resolve) =>
     server.on('connection', (socket) => resolve(buffer(socket))),
   );
   assert.equal((await probe({ ...TCP, port: await listen(t, server), login: 'mysql' })).ok, true);
   const packet = await received;
-  assert.deepEqual([packet.readUIntLE(0, 3), packet[3]], [packet.length - 4, 1]);
+  assert.deepEqual([packet.readUIntLE(0, 3), packet[3]], [packet.length - 8, 1]);
+  assert.deepEqual([...packet.subarray(-4)], [0, 0, 0, 3]);
 });
