@@ -13,7 +13,8 @@ import { FailedError, messageOf } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
 import { errorInResponse, replyText } from '../response-errors.ts';
-import { httpRequestsOf, type HttpRequest } from './http-requests.ts';
+import { digestsOf, remainderOf } from './continued.ts';
+import { httpRequestOf, partsFor, type HttpRequest } from './http-requests.ts';
 import { mailOf } from './mail.ts';
 import type { Message } from './message.ts';
 import { sendThroughProxmox } from './proxmox.ts';
@@ -30,12 +31,16 @@ export type DeliverRuntime = Pick<
   'clock' | 'env' | 'httpDispatcher' | 'dispatcher' | 'exec' | 'mail'
 >;
 
-/** Sends the message. Rejects with FailedError or InputError, naming the target and its response. */
+/**
+ * Sends the message. Rejects with FailedError or InputError, naming the target and its response. `delivered`: the
+ * digests of what has arrived in earlier attempts; each part adds its own.
+ */
 export async function deliver(
   { name, via, statusPage }: NotifyTarget,
   content: Message,
   runtime: DeliverRuntime,
   signal?: AbortSignal,
+  delivered = new Set<string>(),
 ): Promise<void> {
   const message = statusPage === undefined ? content : { ...content, url: statusPage };
   outgoingMessages.publish(message);
@@ -46,8 +51,10 @@ export async function deliver(
     if (via.kind === 'exec') return await runProgram(via, message, runtime, signal, failed);
     if (via.kind === 'proxmox') return await sendThroughProxmox(message, runtime, signal);
     if (via.kind !== 'email') {
-      for (const part of httpRequestsOf(via, message, read))
-        await sendHttp(part, tlsOf(via), runtime, signal, failed);
+      for (const part of partsFor(via, remainderOf(message, delivered))) {
+        await sendHttp(httpRequestOf(via, part, read), tlsOf(via), runtime, signal, failed);
+        for (const digest of digestsOf(part)) delivered.add(digest);
+      }
       return;
     }
     const password = via.password === undefined ? null : read(via.password);

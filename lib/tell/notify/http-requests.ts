@@ -26,16 +26,13 @@ const MAX_LENGTH: Readonly<Record<HttpVia['kind'], number>> = {
   webhook: Infinity,
 };
 
-/** To be sent in this order. `read`: returns the secret behind a reference. Throws the errors of `read`. */
-export function httpRequestsOf(
-  via: HttpVia,
-  message: Message,
-  read: (ref: SecretRef) => string,
-): HttpRequest[] {
-  return partsOf(message, MAX_LENGTH[via.kind]).map((part) => httpRequestOf(via, part, read));
+/** To be sent in this order. */
+export function partsFor(via: HttpVia, message: Message): Message[] {
+  return partsOf(message, MAX_LENGTH[via.kind]);
 }
 
-function httpRequestOf(via: HttpVia, message: Message, read: (ref: SecretRef) => string): HttpRequest {
+/** `read`: returns the secret behind a reference. Throws the errors of `read`. */
+export function httpRequestOf(via: HttpVia, message: Message, read: (ref: SecretRef) => string): HttpRequest {
   const urlOf = (ref: UrlRef): string => (ref.kind === 'url' ? ref.url : read(ref));
   switch (via.kind) {
     case 'ntfy': {

@@ -152,6 +152,9 @@ export function createNotifier({
     const queued = entries.map(({ notice }) => notice);
     const news = isProgram(target) ? queued : withoutEndedWarnings(queued);
     if (news.length === 0) return void outbox.settle(entries, null);
+    // A notice that has joined since may be an alarm, which needs the message's own title and buttons.
+    const isRetry = entries.every((entry) => entry.delivered !== undefined);
+    const delivered = new Set(isRetry ? first?.delivered : []);
     try {
       if (target === CLUSTER_LOG)
         failures.push(
@@ -160,7 +163,7 @@ export function createNotifier({
       else if (mailedAt === undefined)
         await waitingFor(
           `${target.name} to accept a notification`,
-          deliver(target, messageFor(target, asOfNow(news)), runtime, signal),
+          deliver(target, messageFor(target, asOfNow(news)), runtime, signal, delivered),
         );
       else if (await isMailQueued(mailedAt, runtime, signal))
         throw new MailQueuedError(mailedAt, first?.failedBesideMail);
@@ -172,7 +175,8 @@ export function createNotifier({
         error instanceof MailQueuedError
           ? { mailedAt: { [ownHost()]: error.sentAt }, failedBesideMail: error.failure }
           : undefined;
-      for (const { notice } of outbox.settle(entries, why, mailed))
+      const arrived = delivered.size === 0 ? undefined : { delivered: [...delivered] };
+      for (const { notice } of outbox.settle(entries, why, mailed ?? arrived))
         failures.push(`gave up notifying ${target.name} of "${notice.title}"`);
     }
   }

@@ -40,6 +40,8 @@ const Entry = z.object({
   mailedAt: z.record(z.string(), z.number()).optional(),
   /** Why another target of Proxmox VE did not get the message that waits there. */
   failedBesideMail: z.string().optional(),
+  /** The digests of the parts of its message that have arrived (continued.ts). */
+  delivered: z.array(z.string()).optional(),
 });
 export type OutboxEntry = z.infer<typeof Entry>;
 
@@ -73,7 +75,7 @@ export interface OutboxStore {
   settle(
     taken: readonly OutboxEntry[],
     failure: string | null,
-    mail?: Pick<OutboxEntry, 'mailedAt' | 'failedBesideMail'>,
+    progress?: Pick<OutboxEntry, 'mailedAt' | 'failedBesideMail' | 'delivered'>,
   ): readonly OutboxEntry[];
 }
 
@@ -157,7 +159,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         });
       });
     },
-    settle(taken, failure, mail) {
+    settle(taken, failure, { mailedAt, ...progress } = {}) {
       if (taken.length === 0) return [];
       const now = clock.now();
       return change((outbox) => {
@@ -166,8 +168,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
           if (!taken.some(same(entry))) return true;
           if (failure === null) return false;
           entry.failure = failure;
-          if (mail !== undefined)
-            Object.assign(entry, mail, { mailedAt: { ...entry.mailedAt, ...mail.mailedAt } });
+          Object.assign(entry, progress, mailedAt && { mailedAt: { ...entry.mailedAt, ...mailedAt } });
           entry.notBefore = now + (RETRY_DELAYS_MS[entry.attempts] ?? RETRY_DELAYS_MS.at(-1) ?? 0);
           entry.attempts += 1;
           if (now - entry.notice.at < EXPIRY_MS) return true;

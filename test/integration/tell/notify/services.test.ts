@@ -7,6 +7,7 @@ import { createServer } from 'node:http';
 import { createServer as createHttps } from 'node:https';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { SMTPServer } from 'smtp-server';
 import * as z from 'zod';
@@ -15,6 +16,8 @@ import { loadInventory } from '../../../../lib/inventory/load.ts';
 import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
 import { deliver } from '../../../../lib/tell/notify/deliver.ts';
 import type { Message } from '../../../../lib/tell/notify/message.ts';
+import { createNotifier } from '../../../../lib/tell/notify/notifier.ts';
+import { openOutbox } from '../../../../lib/tell/notify/outbox.ts';
 import { password, tokenSecret } from '../../../secrets.ts';
 import { folder } from '../../../support/inventory/folder.ts';
 import {
@@ -23,8 +26,10 @@ import {
   identity,
   listen,
   rawServer,
+  tempFolder,
   type Identity,
 } from '../../../support/observe/probe-helpers.ts';
+import { about, NOW } from './about.ts';
 
 const MESSAGE: Message = {
   title: 'web: failover FAILED',
@@ -139,6 +144,33 @@ for (const [service, field, limit, setting] of [
           bodies.map((_, n) => (n === 0 ? [5, true] : [4, false])),
         );
     });
+
+test('the retry of a message repeats no part that has arrived, and loses no event', async (t) => {
+  const arrived: string[] = [];
+  let requests = 0;
+  const server = createServer((request, response) => {
+    void textOf(request).then((body) => {
+      const isRefused = (requests += 1) % 2 === 0;
+      if (!isRefused) arrived.push(body);
+      response.writeHead(isRefused ? 429 : 200).end();
+    });
+  });
+  const targets = [target(t, `ntfy: "http://127.0.0.1:${await listen(t, server)}/topic"`)];
+  let now = NOW;
+  const clock = { now: () => now, sleep: () => new Promise<void>(() => undefined) };
+  const outbox = openOutbox(tempFolder(t), { clock });
+  const notifier = createNotifier({ targets, outbox, runtime: { ...systemRuntime({}), clock } });
+  const events = Array.from({ length: 30 }, (_, n) => `event ${n}.`);
+  const more = { urgency: 'urgent', container: null } as const;
+  notifier.add(
+    events.map((event) => about(`title ${event.slice(6)}`, { ...more, text: event.padEnd(300, 'x') })),
+  );
+  for (let attempt = 0; attempt < 5; attempt += 1, now += 600_000) await notifier.flush();
+  assert.deepEqual(outbox.waiting(), []);
+  assert.ok(arrived.length > 2);
+  for (const event of events) assert.equal(arrived.filter((body) => body.includes(event)).length, 1, event);
+  assert.equal(arrived.filter((body) => body.includes('"priority":5')).length, 1);
+});
 
 test('ntfy: an event that exceeds the limit alone continues too', async (t) => {
   const { port, heard } = await web(t);
