@@ -2,18 +2,15 @@
 
 import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
 import { isAboutMissingNode } from '../../decide/nodes/recheck-after-return.ts';
+import { reminderInterval } from '../../decide/reminders.ts';
 import { kindOf } from '../../model/conditions.ts';
 import { inheritSent, isNewer, sentOf } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
 import { getOwn } from '../../util/lists.ts';
-import { DAY_MS, formatDuration, formatMoment, formatSince, HOUR_MS } from '../../util/units.ts';
+import { DAY_MS, formatDuration, formatMoment, formatSince } from '../../util/units.ts';
 import { claimsOf } from './items.ts';
 import { createNotice, wordedAlert, type Alert, type AlertContent, type Notice } from './notices.ts';
 import { resolutionOf, type Present } from './resolved.ts';
-
-/** The first and the longest interval between reminders. */
-const URGENT = { firstMs: 4 * HOUR_MS, lastMs: DAY_MS } as const;
-const MAX_REMINDER_MS = 30 * DAY_MS;
 
 interface FoldInput extends Partial<Omit<Present, 'open'>> {
   readonly now: number;
@@ -49,9 +46,12 @@ export function reconcileAlerts(
     hasNodeReturned,
     open: needs.map(({ key }) => key),
     atRisk: new Set(
-      needs.flatMap(({ key, about }) =>
-        kindOf(key) === 'ahead' && !isAboutMissingNode(key) ? (about?.guests ?? []) : [],
-      ),
+      needs.flatMap(({ key, about, container }) => {
+        const kind = kindOf(key);
+        // The daily check withdraws its warning once one of these names the cause.
+        if (kind === 'unsaved' || kind === 'uncopied') return container ?? [];
+        return kind === 'ahead' && !isAboutMissingNode(key) ? (about?.guests ?? []) : [];
+      }),
     ),
   };
   const ledger: State['needs'] = {};
@@ -177,11 +177,4 @@ export function noticeOfGap(runs: readonly number[]): Notice[] {
   const next = 'unless the gap was planned, find its cause with `proxwarden doctor`';
   const text = `no guest was monitored or protected for ${formatDuration(gapMs)}, between ${formatMoment(before, now)} and now`;
   return [{ ...createNotice(now, 'needs-person', 'warning', null, { kind: 'gap' }, text), next }];
-}
-
-/** The time until the next reminder: the alert's age at the last reminder (`lastedMs`), clamped to the limits. */
-function reminderInterval(lastedMs: number, reminderMs: number | undefined, repeatMs: number | null): number {
-  if (reminderMs === Infinity) return Infinity;
-  if (reminderMs !== undefined) return Math.min(Math.max(reminderMs, lastedMs), MAX_REMINDER_MS);
-  return repeatMs ?? Math.min(Math.max(URGENT.firstMs, lastedMs), URGENT.lastMs);
 }

@@ -27,7 +27,9 @@ export interface Present {
   readonly hasPeer?: boolean | undefined;
   /** The keys of the alerts that remain. */
   readonly open: readonly string[];
-  /** The guests of the remaining warnings of the daily check, unless a node's return is their all-clear. */
+  /** The guests with `mode: protect`. The daily check passes over all others. */
+  readonly checked?: ReadonlySet<string>;
+  /** The guests of the remaining warnings about protection, unless a node's return is their all-clear. */
   readonly atRisk?: ReadonlySet<string>;
 }
 
@@ -100,7 +102,14 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
         return nodeIsBack(present.returnedNode);
       // Obstacles share a title, and differ in the reason before their step. A finding's title is its reason.
       const reason = need.next === undefined || need.text === '' ? need.title : need.text;
-      const { guests } = need.about ?? {};
+      const all = need.about?.guests;
+      const guests = all?.filter((each) => present.checked?.has(each) !== false);
+      // An edit of the inventory has ended the checks, but not the problem.
+      if (all !== undefined && all.length > 0 && guests?.length === 0)
+        return {
+          about: { kind: 'unprotected', guests: all, state: 'ended' },
+          text: `no longer checked: ${riskOf({ kind, guests: all, obstacle: name }) ?? reason}`,
+        };
       // The last all-clear for these guests covers this one.
       const remains = guests?.every((each) => present.atRisk?.has(each)) === true;
       const about = { guests, obstacle: name };

@@ -83,6 +83,9 @@ export async function sendAlerts(
     now,
     repeatMs: inventory.notify.repeatMs,
     hasPeer: inventory.mutual !== undefined,
+    checked: new Set(
+      Object.values(inventory.guests).flatMap(({ name, mode }) => (mode === 'protect' ? name : [])),
+    ),
     ...presentOf(result, running, now),
   };
   const { at, startedAt: readAt = at } = result.observation;

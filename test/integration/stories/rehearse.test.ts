@@ -14,6 +14,7 @@ import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import type { WorldFile } from '../../support/harness/world.ts';
 import { SOAK } from '../../support/switches.ts';
+import { MAIL } from '../all-nodes/cluster.ts';
 
 const SCENARIO = loadScenario('rehearse');
 /** Stories of a rehearsal, and the guests that run before and after it. */
@@ -119,6 +120,24 @@ test('a root shell or an operator removes the lock after a rehearsal is killed d
   const byHand = ['expect said /qm unlock 999990000/', 'unlock 999990000 by hand', 'cron 2'];
   const afterwards = ['kill pve3', ...lost.slice(0, 2), 'revive pve3', ...lost.slice(2), ...byHand];
   await play({ story: 'vm-rehearse-own-machine', killedBy, throughputMiB: 0.05, afterwards });
+});
+
+test('the alert about the guests of an overdue rehearsal is repeated like any other', async (t) => {
+  const stage = new Stage(SCENARIO.world, { inventory: `${SCENARIO.inventory}\nnotify: { to: [${MAIL}] }` });
+  t.after(() => stage.close());
+  const alertsAfter = async (...steps: string[]): Promise<number> => {
+    for (const step of steps) {
+      await carryOut(stage, step);
+      await stage.run(stage.settled());
+    }
+    return stage.mails.splice(0).filter(({ text }) => text.includes('pct start 200')).length;
+  };
+  await alertsAfter('cron', 'answer pve1', 'once the plug of pve1 is off: runner dies', 'run rehearse pve1');
+  assert.equal(await alertsAfter('wait 1h', 'cron 3'), 1);
+  assert.equal(await alertsAfter('wait 3h', 'cron 2'), 0);
+  assert.equal(await alertsAfter('wait 1h', 'cron 2'), 1);
+  assert.equal(await alertsAfter('plug pve1 on', 'wait 2m', 'cron 5', 'wait 1d', 'cron 2'), 0);
+  assert.ok(!Object.keys(stage.state().told).some((key) => key.startsWith('overdue')));
 });
 
 test('a rehearsal does not power off a node during a restore on it', async () => {

@@ -23,6 +23,7 @@ import {
 } from '../../../act/operation/steps.ts';
 import { removeGuard } from '../../../act/original/ha-guard.ts';
 import { isBareVm } from '../../../decide/copies/half-restored.ts';
+import { reminderInterval } from '../../../decide/reminders.ts';
 import { endMaintenance } from '../../../decide/suspensions.ts';
 import { guestLabel, storedKind, guestCommand } from '../../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
@@ -254,7 +255,7 @@ async function endInterrupted(context: ActContext, op: Operation): Promise<Unfin
     if (!operations.claim(op)) return null;
     const waitReason = await whyTeardownWaits(own);
     if (waitReason !== null) {
-      reportIfOverdue(own, waitReason);
+      await reportIfOverdue(own, waitReason);
       return {
         why: `an earlier rehearsal has not finished: ${waitReason}`,
         fix: `power on ${node} with \`proxwarden fence on ${node} --yes ${node}\` or its power button; if it has failed permanently, run \`pvecm delnode ${node}\` on another node`,
@@ -273,6 +274,7 @@ async function endInterrupted(context: ActContext, op: Operation): Promise<Unfin
       operations.save(op);
       return locked;
     }
+    await context.state.update(({ told }) => void delete told[overdueKey(op)]);
     endManualOperation(
       own,
       'cancelled',
@@ -283,7 +285,7 @@ async function endInterrupted(context: ActContext, op: Operation): Promise<Unfin
   } catch (error) {
     rethrowUnlessExpected(error, signal);
     reporter.report({ kind: 'note', level: 'warn', container: op.container, text: messageOf(error) });
-    if (error instanceof PveError) reportIfOverdue(own, messageOf(error));
+    if (error instanceof PveError) await reportIfOverdue(own, messageOf(error));
   }
   return null;
 }
@@ -292,9 +294,14 @@ async function endInterrupted(context: ActContext, op: Operation): Promise<Unfin
  * After its limit, a rehearsal no longer holds other work back. The polls handle its protected guests by then, but
  * nothing else would name the others.
  */
-function reportIfOverdue({ op, operations, runtime, reporter }: OperationContext, why: string): void {
+async function reportIfOverdue(context: OperationContext, why: string): Promise<void> {
+  const { op, operations, runtime, reporter, state, inventory } = context;
   const { until, guests } = rehearsalDataOf(op);
-  if (runtime.clock.now() < until || op.data.left === true) return;
+  const now = runtime.clock.now();
+  const sentAt = Number(state.read().told[overdueKey(op)] ?? until);
+  const waitMs =
+    op.data.left === true ? reminderInterval(sentAt - until, undefined, inventory.notify.repeatMs) : 0;
+  if (now < until || Math.abs(now - sentAt) < waitMs) return;
   const stopped = guests.filter((guest) => guest.container === null && isStillShutDown(op, guest));
   const commands = stopped.map((guest) => `\`${guestCommand(guest, 'start')}\` on ${guest.node}`);
   if (stopped.length > 0)
@@ -309,6 +316,12 @@ function reportIfOverdue({ op, operations, runtime, reporter }: OperationContext
     });
   op.data.left = true;
   operations.save(op);
+  await state.update(({ told }) => void (told[overdueKey(op)] = String(now)));
+}
+
+/** In `told`. The value is when the rehearsal was last reported as overdue. */
+function overdueKey({ id }: Operation): string {
+  return `overdue ${id}`;
 }
 
 /** A copy of the rehearsal that cannot be deleted yet because a backup has locked it; null: there is none. */

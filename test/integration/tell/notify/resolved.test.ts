@@ -138,3 +138,18 @@ test('a repaired job gets an all-clear, unless the guest has moved', () => {
     }).notices.map((notice) => notice.follows);
   assert.deepEqual([follows(0), follows(2)], [[undefined], ['failover']]);
 });
+
+test('a warning that ends without a repair gets no all-clear', () => {
+  const about = { kind: 'no-failover', guests: ['web'], obstacle: 'backup' };
+  const known = { 'ahead backup': { since: 0, toldAt: 0, container: null, title: 'a', text: '', about } };
+  const present = { now: NOW, repeatMs: null, unsettled: new Set<string>() };
+  const [unchecked] = reconcileAlerts(known, [], { ...present, checked: new Set(['db']) }).notices;
+  assert.deepEqual(
+    [unchecked?.title, unchecked?.text],
+    ['web is not protected', 'no longer checked: no recent backup available for web'],
+  );
+  for (const key of ['unsaved web', 'uncopied web'] as const) {
+    const { notices } = reconcileAlerts(known, [{ key, container: 'web', text: '' }], present);
+    assert.equal(notices.at(-1)?.follows, 'needs-person');
+  }
+});
