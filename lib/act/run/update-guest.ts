@@ -11,6 +11,7 @@ import { failureKind } from '../../decide/health/grace.ts';
 import { addressesPassedAt } from '../../decide/health/last-addresses.ts';
 import { updateOutages } from '../../decide/health/outages.ts';
 import { withoutEndedOutage } from '../../decide/health/second-outage.ts';
+import { currentSlowness } from '../../decide/health/slow.ts';
 import { runningSince, updateStartHistory } from '../../decide/health/start-times.ts';
 import {
   isDenied,
@@ -75,15 +76,19 @@ export function countedRecord(record: GuestState, assessment: Assessment, poll: 
   const { current } = assessment.copies;
   const at = { state, observation, container: guest.name, current, now };
   const unproven = unprovenFailureOf(guest, current, record, observation);
-  // An earlier release may take this failure for a real one. Each would reset the other's count, and neither alert.
-  const continuesEarlierCount =
+  // An earlier release may count as a real failure what this one does not.
+  const hasEarlierCount =
     record.streak?.kind === 'failing' &&
     record.streak.unproven !== true &&
     otherReleases(state, observation, now).some(isEarlierRelease);
+  // Its count of a slow guest ends now, even within half an interval, before it leads to a restart.
+  if (hasEarlierCount && verdict.kind === 'healthy' && currentSlowness(record, now) !== undefined)
+    record.countedAt = null;
   const countContext = {
     held: maintenanceGate(at) !== null,
     failing: failureKind(observation, current),
-    unproven: unproven !== null && !continuesEarlierCount,
+    // Otherwise each release would reset the other's count, and neither would alert.
+    unproven: unproven !== null && !hasEarlierCount,
     denied: unproven !== null && isDenied(unproven) ? (true as const) : undefined,
     repeated: isAlreadyCounted(guest, probes),
     hasStandby: hasRecentStandby(guest, current, observation, record),

@@ -12,12 +12,15 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { Outage } from '../../model/state/outage.ts';
 import type { GuestState } from '../../model/state/state.ts';
-import { formatDuration, HOUR_MS } from '../../util/units.ts';
+import { formatDuration, formatMoment, HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import { countLifetimeMs } from './poll-rate.ts';
 import { respondsWithError } from './responses.ts';
+import { currentSlowness } from './slow.ts';
 
 /** An alert is sent after this many outages, with this total duration, within an hour. */
 const ALERT_THRESHOLD = { times: 3, ms: 300_000 };
+/** The alert ends when only one outage of the last hour is left, and has been over for this long. */
+const SETTLING_MS = 15 * MINUTE_MS;
 /** At this threshold the guest may be moved. */
 const FAILOVER_THRESHOLD = { times: 5, ms: 600_000 };
 
@@ -50,8 +53,9 @@ export function updateOutages(before: GuestState, after: GuestState, around: Out
   if (verdict.kind === 'inconclusive') return recent;
   if (verdict.kind === 'stopped-by-hand') return others;
   const added = before.verdict?.kind === 'unhealthy' ? sinceLastRun(around) : 0;
+  // A release before 0.6.0 opens an outage for each timeout of a slow guest.
   if (verdict.kind === 'healthy')
-    return open === undefined || open.known === true
+    return open === undefined || open.known === true || currentSlowness(after, now) !== undefined
       ? others
       : [...others, { at: open.at, ms: open.ms + added, ...(open.page === true ? { page: true } : {}) }];
   return [...others, openOutage(open, added, before, around)];
@@ -120,8 +124,11 @@ export function repeatedOutagesText(
 ): string | null {
   // A guest that is no longer checked keeps its old outages, so they are filtered here.
   const outageList = outages.filter((outage) => outage.known !== true && isRecent(outage, now));
-  return reachesThreshold(outageList, ALERT_THRESHOLD) || (known && outageList.length > 0)
-    ? outagesText(outageList)
+  const [first, second] = outageList;
+  if (reachesThreshold(outageList, ALERT_THRESHOLD) || (known && second !== undefined))
+    return outagesText(outageList);
+  return known && first !== undefined && now - first.at - first.ms < SETTLING_MS
+    ? `last down at ${formatMoment(first.at, now)}, after repeated outages`
     : null;
 }
 
@@ -136,7 +143,7 @@ function reachesThreshold(outageList: readonly Outage[], least: typeof ALERT_THR
 }
 
 function outagesText(outageList: readonly Outage[]): string {
-  return `down ${outageList.length === 1 ? 'once' : `${outageList.length} times`} in the last hour, ${formatDuration(totalMs(outageList))} in total`;
+  return `down ${outageList.length} times in the last hour, ${formatDuration(totalMs(outageList))} in total`;
 }
 
 function totalMs(outageList: readonly Outage[]): number {

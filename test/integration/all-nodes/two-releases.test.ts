@@ -64,6 +64,14 @@ for (const older of ['pve1', 'pve2'])
         assert.deepEqual(news(), ['Resolved: web is up']);
       });
 
+    test('a slow guest keeps running, and its alert arrives once and as present, although it is late', async (t) => {
+      const { play, news } = await mixedCluster(t, older, 2, ', auto: true');
+      await play('ntfy answers 503', 'web responds in 6s', 6, 'ntfy answers 200', 12);
+      assert.deepEqual(news(), ['web is slow']);
+      await play('web responds as usual', 3, 'expect 0 calls of /^POST/');
+      assert.deepEqual(news(), []);
+    });
+
     test('a node failure is reported once, and the return of the node', async (t) => {
       const { play, news } = await mixedCluster(t, older, 3);
       await play('kill pve1', 8);
@@ -72,3 +80,21 @@ for (const older of ['pve1', 'pve2'])
       assert.deepEqual(news(), ['Resolved: web is up']);
     });
   });
+
+for (const [first, second, wait] of [
+  ['pve1', 'pve2', '35s'],
+  ['pve2', 'pve1', '10s'],
+])
+  test(
+    `the timeouts that the previous release counts do not add up, if ${second} polls ${wait} later`,
+    { skip },
+    async (t) => {
+      const { play, news } = await mixedCluster(t, 'pve2', 2, ', auto: true');
+      await play('web responds in 6s');
+      for (let minute = 0; minute < 8; minute += 1)
+        await play(`cron on ${first}`, `wait ${wait}`, `as ${second}`, 'run check-and-failover');
+      assert.deepEqual(news(), ['web is slow']);
+      assert.ok((play.stage.machines.state('pve1').containers['web']?.outages?.length ?? 0) <= 1);
+      await play('expect 0 calls of /^POST/');
+    },
+  );

@@ -58,10 +58,12 @@ test('three short outages within an hour are reported, and five allow a move', (
   );
 });
 
-test('repeated outages are reported until the last one expires', () => {
+test('repeated outages are reported until only one is left, and has ended a while ago', () => {
   const one = after('huuhh', refused);
   assert.equal(repeatedOutagesText(one, false, NOW), null);
-  assert.equal(repeatedOutagesText(one, true, NOW), 'down once in the last hour, 2 min in total');
+  assert.match(repeatedOutagesText(one, true, NOW) ?? '', /^last down at \d\d:\d\d, after repeated outages$/);
+  assert.equal(repeatedOutagesText(one, true, NOW + HOUR / 4), null);
+  assert.match(repeatedOutagesText(after('huuhhuuh', refused), true, NOW + HOUR / 2) ?? '', /^down 2 times/);
   assert.equal(repeatedOutagesText(one, true, NOW + 2 * HOUR), null, 'although there has been no run since');
   assert.equal(repeatedOutagesText(after(`huuh${'h'.repeat(61)}`, refused), true, NOW), null);
 });
