@@ -42,6 +42,8 @@ export const Verdict = z.object({
   reason: z.string(),
   /** For `stopped-by-hand`: after a node's shutdown or during a migration, failures count from this time on (epoch ms). */
   until: z.number().optional(),
+  /** With `until`: the cause is a migration. */
+  isMigrating: z.literal(true).optional(),
 });
 export type Verdict = z.infer<typeof Verdict> & {
   readonly [INTERNAL]?: {

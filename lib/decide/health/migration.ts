@@ -3,6 +3,7 @@
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import { limitForSize } from '../../model/task-limit.ts';
@@ -10,6 +11,8 @@ import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 
 /** For the shutdown, the cleanup and the start. */
 const OVERHEAD_MS = 10 * MINUTE_MS;
+/** How long failures are still ignored after the unlock. */
+const START_MS = MINUTE_MS;
 
 interface RunningMigration {
   readonly text: string;
@@ -46,9 +49,30 @@ export function runningMigration(observation: Observation, copy: Copy): RunningM
   return { text, next: `wait for the migration to finish, or ${stop}`, until };
 }
 
-export function migrationVerdict(observation: Observation, copy: Copy): Verdict | null {
-  const migration = runningMigration(observation, copy);
+/** `before`: the verdict of the previous poll. */
+export function migrationVerdict(
+  observation: Observation,
+  copy: Copy,
+  before: Verdict | null | undefined,
+): Verdict | null {
+  const migration = runningMigration(observation, copy) ?? endingMigration(observation, copy, before);
   if (migration?.until == null) return null;
   const reason = `${migration.text}; failures are ignored meanwhile`;
-  return { kind: 'stopped-by-hand', reason, until: migration.until };
+  return { kind: 'stopped-by-hand', reason, until: migration.until, isMigrating: true };
+}
+
+/** Proxmox VE unlocks a container before it starts it on the target. */
+function endingMigration(
+  observation: Observation,
+  copy: Copy,
+  before: Verdict | null | undefined,
+): Omit<RunningMigration, 'next'> | null {
+  if (before?.isMigrating !== true || !apiResponds(observation.clusters[copy.cluster], copy.node))
+    return null;
+  // A lock without a task is left from a failed migration.
+  if (detailOfCopy(observation, copy)?.lock === 'migrate') return null;
+  const until = Math.min(before.until ?? 0, observation.at + START_MS);
+  return observation.at < until
+    ? { text: `${guestLabel(copy)} is starting after its migration`, until }
+    : null;
 }

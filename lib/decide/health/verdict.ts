@@ -167,7 +167,8 @@ function failingVerdict(failure: Failure, current: Copy | null, known: VerdictSt
   const inconclusive = isUnreachableStandalone(view) ? whySilenceIsInconclusive(failed, run) : null;
   if (inconclusive !== null) return inconclusive;
   const intended =
-    intentionalStopVerdict(guest, observation, current, known) ?? migrationVerdict(observation, current);
+    intentionalStopVerdict(guest, observation, current, known) ??
+    migrationVerdict(observation, current, known.record?.verdict);
   if (intended !== null) return intended;
   if (!knownOffline(observation, current.cluster, current.node))
     return (
