@@ -97,6 +97,6 @@ async function reportReset(
       container: null,
       title: `${node} was reset`,
       [INTERNAL]: { about: { kind: 'restarted', name: node }, next },
-      text: `${node} restarted without a shutdown (${formatMoment(bootedAt, runtime.clock.now())}), and has rejoined the cluster; ${next}`,
+      text: `${node} restarted without a shutdown (${formatMoment(bootedAt, runtime.clock.now())}); ${next}`,
     });
 }

@@ -21,6 +21,7 @@ export class Script {
   #isActive = false;
   #copy = '';
   #locksMet = 0;
+  #refusals = 0;
   readonly #home: Home;
   readonly #fault: Fault;
   readonly #place: Place;
@@ -43,6 +44,11 @@ export class Script {
     return this.#isActive && trouble !== undefined ? [this.#filledIn(trouble)] : [];
   }
 
+  /** Its next action has been impossible for days. */
+  get isStuck(): boolean {
+    return this.#refusals > 4;
+  }
+
   /** The owner has run this command. */
   notice(command: string): void {
     if (!this.#isActive || this.#fault.endedBy?.test(command) !== true) return;
@@ -62,6 +68,7 @@ export class Script {
       // Proxmox VE would refuse the change, so the owner tries again later.
       const mustWait = typeof action === 'string' && !this.#isPossible(action);
       if (mustWait) actions.unshift(action);
+      this.#refusals = mustWait ? this.#refusals + 1 : 0;
       if (typeof action === 'number' || mustWait) {
         this.dueAt = home.stage.clock.now() + (typeof action === 'number' ? action : RETRY_SECONDS) * 1000;
         return;
