@@ -152,7 +152,7 @@ test('the retry of a message repeats no part that has arrived, and loses no even
     void textOf(request).then((body) => {
       const isRefused = (requests += 1) % 2 === 0;
       if (!isRefused) arrived.push(body);
-      response.writeHead(isRefused ? 429 : 200).end();
+      return response.writeHead(isRefused ? 429 : 200).end();
     });
   });
   const targets = [target(t, `ntfy: "http://127.0.0.1:${await listen(t, server)}/topic"`)];
