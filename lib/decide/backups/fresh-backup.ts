@@ -14,7 +14,6 @@ import type { GuestState } from '../../model/state/state.ts';
 import { formatSize } from '../../util/units.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, pass } from '../gate.ts';
-import { missingStorageAdvice } from '../target/storage-advice.ts';
 import {
   freeingAdvice,
   hasReserve,
@@ -26,6 +25,7 @@ import {
 import { knownMacs } from './identity.ts';
 import { GROWTH_FACTOR } from './keepers.ts';
 import { backupAtRiskOfPruning } from './pre-outage.ts';
+import { missingStorageAdvice } from './storage-advice.ts';
 import { storagesForMove } from './storages.ts';
 
 /**

@@ -56,7 +56,7 @@ export function targetIssues(
     ...hostPathIssues(guest, archived, target),
   ];
 }
-import { missingStorageAdvice } from './storage-advice.ts';
+import { missingStorageAdvice } from '../backups/storage-advice.ts';
 
 /** Issues of host paths that the restored config keeps. Only the root shell shows whether they exist. */
 function hostPathIssues(

@@ -210,6 +210,8 @@ const WAITS: Readonly<Record<string, Listed>> = {
   'lib/cli/edit-inventory.ts': regular,
   'lib/cli/arguments/npm-settings.ts': regular,
   'lib/cli/state-links.ts': regular,
+  'lib/features/doctor/observe/runner-facts.ts': regular,
+  'lib/state/directory/git-ignore.ts': regular,
   'lib/features/setup/install/ssh-key.ts': regular,
   'lib/shell/console.ts': deadline('30 s', 'programs/root-key.test.ts'),
   'lib/features/setup/cli/init/backups/keepers-edits.ts': regular,
