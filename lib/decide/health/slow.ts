@@ -48,6 +48,7 @@ export function isRecheckDue(
   now: number,
 ): boolean {
   if (current === null || !mayBeSlow(guest, observation.probes[guest.name] ?? [])) return false;
+  if (guest.checks.every(({ timeoutMs }) => timeoutMs >= PATIENCE_MS)) return false;
   const view = observation.clusters[current.cluster];
   if (!apiResponds(view, current.node) || listedAt(view, current)?.status !== 'running') return false;
   if (verdict?.kind !== 'healthy' && verdict?.kind !== 'unhealthy') return false;
