@@ -7,10 +7,13 @@ import type { Target } from '../../model/inventory/inventory.ts';
 import type { TaskRecord } from '../../model/operation.ts';
 import type { PartialBackup, ShellCommand } from '../../model/runtime.ts';
 import { parseSpace, parseThinPool, type ThinPool } from '../../shell/thin-pool.ts';
-import { FailedError } from '../../util/errors.ts';
+import { FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { GuestContext } from './current-copy.ts';
-import { runShellCommand, shellOf } from './shell.ts';
+import { resolveNodeAddress, runShellCommand, shellOf } from './shell.ts';
 import { quorateApi } from './steps.ts';
+
+type ShellPlace = NonNullable<NonNullable<TaskRecord['space']>['direct']>;
+type Usage = Pick<ThinPool, 'total' | 'used'>;
 
 export async function directoryOf(
   { apis, guest, signal }: GuestContext,
@@ -53,8 +56,8 @@ export async function readThinPool(
 ): Promise<ThinPool | null> {
   const onNode = storages.filter((each) => each.node === node);
   const sizeOf = (id: string): unknown => onNode.find((each) => each.storage === id)?.total;
-  if (sizeOf(storage) === sizeOf(SYSTEM_STORAGE) || !onNode.some(({ type }) => type === 'lvmthin'))
-    return null;
+  const isOnSystemDisk = storage === SYSTEM_STORAGE || sizeOf(storage) === (sizeOf(SYSTEM_STORAGE) ?? NaN);
+  if (isOnSystemDisk || !onNode.some(({ type }) => type === 'lvmthin')) return null;
   return parseThinPool(
     await runOn(context, node, { kind: 'read-thin-pool', directory: await directoryOf(context, storage) }),
   );
@@ -64,12 +67,31 @@ export async function readThinPool(
 export async function measureByShell(
   context: GuestContext,
   { cluster, node }: Target,
-  { host, directory, pool }: NonNullable<NonNullable<TaskRecord['space']>['direct']>,
-): Promise<Pick<ThinPool, 'total' | 'used'>> {
+  { host, directory, pool }: ShellPlace,
+): Promise<Usage> {
   const { runtime, signal } = context;
   const order = { kind: 'read-space', directory, pool } as const;
   const reply = await runtime.shell({ shell: shellOf(context, cluster), node, host, order, signal });
   const space = reply.kind === 'ended' ? parseSpace(reply.output) : null;
   if (space !== null) return space;
   throw new FailedError('why' in reply ? reply.why : `${node} reports no size of ${pool ?? directory}`);
+}
+
+/** Finds the storage's directory, and measures it. Null: there is no root shell, or it has failed. */
+export async function tryMeasuring(
+  context: GuestContext,
+  { cluster, node, storage }: Target & NodeStorage,
+): Promise<{ readonly at: ShellPlace; readonly status: Usage } | null> {
+  const { inventory, guest, reporter, signal } = context;
+  if (inventory.clusters[cluster]?.shell == null) return null;
+  try {
+    const host = await resolveNodeAddress(await quorateApi(context, cluster), node, context);
+    const at = { host, directory: await directoryOf(context, storage, cluster) };
+    return { at, status: await measureByShell(context, { cluster, node }, at) };
+  } catch (error) {
+    rethrowUnlessStepFailed(error, signal);
+    const text = `cannot measure ${storage} in a root shell: ${messageOf(error)}`;
+    reporter.report({ kind: 'note', level: 'debug', container: guest.name, text });
+    return null;
+  }
 }

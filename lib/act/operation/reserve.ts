@@ -17,10 +17,9 @@ import type { StorageStatus, StorageView } from '../../model/cluster/storage.ts'
 import type { TaskRecord } from '../../model/operation.ts';
 import type { UnsavedRecord } from '../../model/state/nightly.ts';
 import { readDiskArchives, type DiskArchives } from '../../observe/backups/disk-archives.ts';
-import { BlockedError, FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { BlockedError, FailedError } from '../../util/errors.ts';
 import type { GuestContext } from './current-copy.ts';
-import { directoryOf, measureByShell, readThinPool } from './node-storage.ts';
-import { resolveNodeAddress } from './shell.ts';
+import { readThinPool, tryMeasuring } from './node-storage.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
 
 export class NoSpaceError extends BlockedError {}
@@ -119,7 +118,7 @@ async function readSpace(
   writer: Writer,
 ): Promise<Space> {
   // Unlike vzdump, a copy would not notice that the storage is inactive, which only the API reports.
-  const byShell = writer === 'copy' ? null : await tryShell(context, place);
+  const byShell = writer === 'copy' ? null : await tryMeasuring(context, place);
   const status = byShell?.status ?? (await statusOf(context, place.cluster, place));
   const [free, floor] = [status.total - status.used, floorOf(status, writer)];
   const thin = await readThinPool(context, place, storages);
@@ -136,25 +135,6 @@ async function readSpace(
   };
   // The file system counts a write at once, and the pool only once it has left the page cache.
   return { free, floor: Math.max(floor, Math.floor(free - (pool.free - pool.floor))), pool, direct };
-}
-
-/** Null: there is no root shell, or it has failed, so the API has to do. */
-async function tryShell(
-  context: GuestContext,
-  { cluster, node, storage }: Omit<BackupPlace, 'vmid'>,
-): Promise<{ at: NonNullable<Space['direct']>; status: Pick<StorageStatus, 'total' | 'used'> } | null> {
-  const { inventory, guest, reporter, signal } = context;
-  if (inventory.clusters[cluster]?.shell == null) return null;
-  try {
-    const host = await resolveNodeAddress(await quorateApi(context, cluster), node, context);
-    const at = { host, directory: await directoryOf(context, storage, cluster) };
-    return { at, status: await measureByShell(context, { cluster, node }, at) };
-  } catch (error) {
-    rethrowUnlessStepFailed(error, signal);
-    const text = `cannot measure ${storage} in a root shell: ${messageOf(error)}`;
-    reporter.report({ kind: 'note', level: 'debug', container: guest.name, text });
-    return null;
-  }
 }
 
 /** The storage or its pool, whichever has less to spare. */

@@ -106,7 +106,11 @@ function storageResources(world: World, viewer: string, visible: (id: string) =>
           };
           const lost = world.storages.lostSince(storage.id, node.name);
           const forgotten = lost !== null && world.core.since(lost) > STATUS_TTL_MS;
-          if (forgotten || reportOf(world, viewer, node.name) === 'none')
+          if (
+            forgotten ||
+            world.storages.blockedOn.has(node.name) ||
+            reportOf(world, viewer, node.name) === 'none'
+          )
             return { ...base, status: 'unknown' };
           const usage = world.storages.usage(storage, node.name);
           return { ...base, status: 'available', disk: usage.used, maxdisk: usage.total };

@@ -129,6 +129,8 @@ export class Storages {
   >();
   /** The volids whose `vzdump` snapshot is still in the thin pool, although no config names it. */
   readonly leftSnapshots = new Set<string>();
+  /** The nodes on which some storage blocks every access. They report the status of none (measured on 9.2). */
+  readonly blockedOn = new Set<string>();
   /** For copies between nodes. `broken`: they cannot log in to each other. `stuck`: they can, but no data arrives. */
   copyLink: 'well' | 'broken' | 'stuck' = 'well';
   /** The size of the files that a storage does not list. */

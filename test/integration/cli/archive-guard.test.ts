@@ -201,6 +201,18 @@ for (const [when, ...faults] of [
     assert.doesNotMatch(home.stage.labs.calls.join('\n'), /^DELETE .*tasks/m);
   });
 
+test('a night yields its backups while another storage blocks the node’s reports, and the pool is still watched', async (t) => {
+  const home = await homeOf(t);
+  const { storages } = home.stage.lab;
+  Object.assign(storages.demand('proxwarden-pve1', 'pve1'), { within: 'local-lvm', sizeMiB: 100_000 });
+  storages.blockedOn.add('pve1');
+  await home.nights(1);
+  assert.deepEqual([home.keepers('cloud'), home.keepers('wiki')], [['pve2'], ['pve2']]);
+  const bytes = storages.usage(storages.demand('local-lvm', 'pve1'), 'pve1').avail - 2 ** 32;
+  storages.partialArchives.add({ storage: 'local-lvm', node: 'pve1', since: 0, bytes: () => bytes });
+  assert.match((await home.run('backup cloud')).text, /does not fit on local-lvm \(the thin pool/);
+});
+
 for (const [how, ms] of [
   ['ends', 1_000],
   ['is killed', 60_000],

@@ -1,3 +1,4 @@
+import { MINUTE_MS } from '../../../util/units.ts';
 import type { StorageSpec } from '../../spec.ts';
 import { isDirectory, isPbs, isShared, allowsContent } from '../../storage/types.ts';
 import type { World } from '../../world.ts';
@@ -109,6 +110,7 @@ async function status({ world, node, params }: Call): Promise<unknown> {
   const storage = world.storages.find(params.must('storage'));
   if (storage === undefined) throw parameterError({ storage: 'No such storage.' });
   await world.storages.awaitSilentServers(node);
+  if (world.storages.blockedOn.has(node)) await world.core.sleep(MINUTE_MS);
   if (storage.nodes !== undefined && !storage.nodes.includes(node))
     return {
       type: storage.type ?? 'dir',
