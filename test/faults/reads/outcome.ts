@@ -189,6 +189,12 @@ function recordErrors(stage: Stage): readonly string[] {
   return lines;
 }
 
+/** No button is offered while a failed read blocks the failover. */
+function lacksButton({ ntfy }: Stage, step: string): boolean {
+  const [, label] = /^press \/(.+)\/$/.exec(step) ?? [];
+  return label !== undefined && ntfy.button(new RegExp(label)) === undefined;
+}
+
 /** `wanted`: the guests that run at the end of the undisturbed story. */
 export async function outcomeOf(
   story: Story,
@@ -208,14 +214,22 @@ export async function outcomeOf(
   const output = recordErrors(stage);
   let down: string[] = [];
   let violation: string | null = null;
+  const skipped: string[] = [];
+  const playAll = async (steps: readonly string[]): Promise<void> => {
+    for (const step of steps)
+      if (fault !== null && lacksButton(stage, step)) skipped.push(step);
+      else await playStep(stage, step);
+  };
   try {
     for (const part of [story.before, story.steps, story.after ?? ['cron 2']]) {
-      for (const step of part) await playStep(stage, step);
+      await playAll(part);
       made.push(labs.calls.length);
       if (part !== story.before)
         ends.push({ exit: stage.exit, running: labs.running().map(({ hostname }) => hostname) });
     }
+    if (skipped.length > 0) await playAll(story.again ?? []);
     down = await stillDown(stage, story, wanted, { earlierCalls: made[0] ?? 0, output });
+    for (const name of skipped.length > 0 ? wanted : []) await playStep(stage, `expect answers ${name}`);
   } catch (error) {
     violation = String(error).replaceAll(/\s+/g, ' ').slice(0, 300);
   }
@@ -246,7 +260,10 @@ export async function outcomeOf(
 export function additionalWrites(usual: Outcome, got: Outcome): string[] {
   // One new copy of a guest is as good as another, such as a restore in place of a standby.
   const kindOf = (write: string): string =>
-    write.replace(/^(start|set onboot of) \d{4,}(\d{3})$/, '$1 a copy of $2');
+    write
+      // A rehearsal removes its test guests wherever it ends.
+      .replace(/^(stop|destroy) 99999\d{4}$/, '$1 a test guest')
+      .replace(/^(start|set onboot of) \d{4,}(\d{3})$/, '$1 a copy of $2');
   const known = usual.writes.slice(1).flat().map(kindOf);
   // A standby that was passed over is outdated afterwards, and the next refresh replaces it.
   const isRefreshed = got.restores[2]?.some(({ vmid }) => vmid.startsWith('999')) === true;
@@ -300,7 +317,10 @@ export function hitsOf(story: Story, fault: Fault, usual: Outcome, got: Outcome)
     hits.push('an unreported older archive');
   for (const [index, { exit, running }] of got.ends.entries()) {
     const down = usual.ends[index]?.running.filter((name) => !running.includes(name)) ?? [];
-    if (exit === 0 && down.length > 0) hits.push(`exit 0 while ${down.join()} is down`);
+    // A poll's exit code covers no guest outside the inventory. It names a failed start, and the next one repeats it.
+    const isNamed = (name: string): boolean =>
+      index === 0 && name === story.unprotected && got.log.includes(`(${name}) failed: `);
+    if (exit === 0 && !down.every(isNamed)) hits.push(`exit 0 while ${down.join()} is down`);
   }
   if (story.steps.at(-1)?.startsWith('run ') !== true || got.ends[0]?.exit !== 0) return hits;
   if (usual.ends[0]?.exit !== 0) return [...hits, 'exit 0 instead of a refusal'];

@@ -8,6 +8,10 @@ export interface Story {
   readonly steps: readonly string[];
   /** The polls after the faults have ended. Default: two by cron. */
   readonly after?: readonly string[];
+  /** What the owner does after the faults, if they have withheld a button. */
+  readonly again?: readonly string[];
+  /** A guest that the steps stop, although the inventory does not list it. */
+  readonly unprotected?: string;
   /** Its failover rests on what a poll has recorded before the node failed. */
   readonly needsEarlierPoll?: true;
 }
@@ -22,6 +26,7 @@ const RETURNS = `${DIES}; cron 3; revive pve1; wait 40s`;
 const MOVED = 'cron; run failover web --planned --to pve2; cron';
 const VM_MOVED = 'cron; run failover home --planned --to pve2; cron';
 const DUMP = 'api POST /nodes/pve1/vzdump storage=nas compress=zstd';
+const BY_PHONE = 'cron 3; press /Review/; cron; join; press /cord/';
 const ON_BOTH = 'cron on pve1 pve2, 3 times; join';
 const ON_PVE2 = 'cron on pve2, 3 times; join';
 
@@ -132,18 +137,25 @@ export const STORIES: readonly Story[] = [
     ON_BOTH,
     ON_BOTH,
   ),
-  story(
-    'request by phone',
-    'phone-unplugged',
-    'cron; kill pve1; cron 3; press /Review/; cron; join; press /cord/',
-    'cron; wait 1m',
-    'join; cron 2; join',
-  ),
-  story(
-    'rehearsal',
-    'rehearse-three-nodes',
-    'api PUT /nodes/pve1/lxc/200/config onboot=0; cron; answer pve1',
-    'run rehearse pve1 &; cron 3; plug pve1 on; cron 2',
-    'join; plug pve1 on; cron 2',
-  ),
+  {
+    ...story(
+      'request by phone',
+      'phone-unplugged',
+      `cron; kill pve1; ${BY_PHONE}`,
+      'cron; wait 1m',
+      'join; cron 2; join',
+    ),
+    again: `${BY_PHONE}; cron; join`.split('; '),
+  },
+  {
+    ...story(
+      'rehearsal',
+      'rehearse-three-nodes',
+      'api PUT /nodes/pve1/lxc/200/config onboot=0; cron; answer pve1; ' +
+        'once the plug of pve1 is off: in 2m: plug pve1 on',
+      'run rehearse pve1 &; cron 4; join',
+      'cron 3',
+    ),
+    unprotected: 'games',
+  },
 ];

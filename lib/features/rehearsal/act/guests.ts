@@ -8,6 +8,7 @@ import { runTask } from '../../../act/operation/task.ts';
 import { isSameVmid } from '../../../decide/copies/clusters-and-vmids.ts';
 import { managedGuests } from '../../../decide/decide.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Operation, StepRecord } from '../../../model/operation.ts';
 import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
 import type { PveApi } from '../../../pve/api.ts';
@@ -162,10 +163,13 @@ async function oldCopiesAmong(
   if (guests.length === 0) return [];
   const { inventory, state } = context;
   const { cluster } = rehearsalDataOf(context.op);
-  const observation = await observeGuestsFresh(context, managedGuests(inventory), {
-    backups: false,
-    services: false,
-  });
+  const observe = (): Promise<Observation> =>
+    observeGuestsFresh(context, managedGuests(inventory), { backups: false, services: false });
+  const first = await observe();
+  // One slow guest makes that last long, and a new copy may have appeared meanwhile.
+  const listed = await (await quorateApi(context, cluster)).resources({ signal: context.signal });
+  const known = new Set(first.clusters[cluster]?.guests.map(({ vmid }) => vmid));
+  const observation = listed.guests.every(({ vmid }) => known.has(vmid)) ? first : await observe();
   const old = oldCopies({ inventory, observation, state: state.read() });
   return guests.filter(({ vmid }) => old.some((copy) => isSameVmid(copy, { cluster, vmid })));
 }
