@@ -25,6 +25,7 @@ import {
 import { backupListProblem, planFreshBackup } from './backups/fresh-backup.ts';
 import { knownMacs } from './backups/identity.ts';
 import { newerReplicaText, rememberedReplicas } from './backups/replicas.ts';
+import { IF_HIDDEN } from './backups/storage-advice.ts';
 import { backupsForTargets, newerBackupDoubt } from './backups/storages.ts';
 import { targetLabel } from './copies/clusters-and-vmids.ts';
 import { homeOf } from './copies/home.ts';
@@ -181,8 +182,7 @@ export function proofGate(
 /** Advice for a guest that no node can take, based on why the nodes were rejected. */
 function noTargetAdvice(causes: readonly Blocker['cause'][]): string {
   if (causes.includes('vmid-taken')) return 'free that vmid, or set other vmids in failover.vmids';
-  if (causes.includes('backup-storage'))
-    return 'compare backup.storage and failover.restoreStorage with `pvesm status`; if they are active, give the token access with `proxwarden init --rights`';
+  if (causes.includes('backup-storage')) return `check backup.storage on the target nodes; ${IF_HIDDEN}`;
   if (causes.every((cause) => cause === 'offline' || cause === 'current-node'))
     return 'bring a target node back online, or add another one to nodes in the inventory';
   return 'free resources on a target node, or add another one to nodes in the inventory';

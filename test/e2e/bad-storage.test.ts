@@ -28,7 +28,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.equal(target.code, 4, told(target));
     assert.match(
       target.stderr,
-      /over: the backup storage nowhere is not available on pve1.*\n {2}→ set backup\.storage .*such as nas/,
+      /over:\n {2}- the backup storage nowhere is not available on pve1.*\n.*\n {2}→ set backup\.storage .*such as nas\n/,
     );
     const backup = await run(nowhere, 'backup', 'web');
     assert.equal(backup.code, 1, told(backup));

@@ -3,10 +3,14 @@
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { listed } from '../../util/text.ts';
 
+/** The token sees only the storages on which it has privileges. */
+export const IF_HIDDEN =
+  'if `pvesm status` shows it as active, give the token access with `proxwarden init --rights`';
+
 /** `storages`: those that the token sees on the nodes concerned. `content`: what the storage of `key` has to accept. */
 export function missingStorageAdvice(key: string, content: string, storages: readonly StorageView[]): string {
   const names = new Set(storages.flatMap((each) => (each.content.includes(content) ? each.storage : [])));
   const choices =
     names.size === 0 ? '' : `, such as ${listed([...names].toSorted()).replace(' and ', ' or ')}`;
-  return `set ${key} to a storage that exists there${choices}; if \`pvesm status\` lists it, give the token access with \`proxwarden init --rights\``;
+  return `set ${key} to a storage that exists there${choices}; ${IF_HIDDEN}`;
 }
