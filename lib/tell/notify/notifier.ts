@@ -131,7 +131,7 @@ export function createNotifier({
 
   async function flushNow(members: readonly NotifyTarget[], signal: AbortSignal | undefined): Promise<void> {
     if (members.length === 0) return;
-    const due = outbox.take(targets, openEvents(), members);
+    const due = outbox.take(targets, openEvents(), members, ownHost());
     await Promise.all(
       members.map(async (target) => {
         const own = due.filter((entry) => entry.target === target.name);

@@ -6,6 +6,7 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { StateLocation } from '../../state/directory/location.ts';
 import { DurableJson } from '../../state/durable.ts';
 import { withReentrantLock } from '../../state/lock/lock.ts';
@@ -36,6 +37,8 @@ const Entry = z.object({
   notBefore: z.number(),
   /** Why the last attempt failed; null if there was none. */
   failure: z.string().nullable(),
+  /** The hosts that have tried. Releases before 0.6.0 drop it. */
+  triedOn: z.array(z.string()).optional(),
   /** By host: when its Postfix accepted the message, which it has yet to deliver. */
   mailedAt: z.record(z.string(), z.number()).optional(),
   /** Why another target of Proxmox VE did not get the message that waits there. */
@@ -70,6 +73,7 @@ export interface OutboxStore {
     targets: readonly NotifyTarget[],
     isOpen?: (notice: Notice) => boolean,
     only?: readonly NotifyTarget[],
+    host?: string,
   ): readonly OutboxEntry[];
   /** Records the result of claimed messages: null if sent, otherwise the error. Returns the abandoned messages. */
   settle(
@@ -126,17 +130,14 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         for (const { name } of targets) outbox.waiting = withoutTooMany(outbox.waiting, name);
       });
     },
-    take(targets, isOpen = () => false, only = targets) {
+    take(targets, isOpen = () => false, only = targets, host) {
       const now = clock.now();
       const names = new Set(targets.map((target) => target.name));
       // Most runs have nothing to send, and need neither the lock nor a write.
       if (read().waiting.length === 0) return [];
       return change((outbox) => {
         outbox.waiting = outbox.waiting.filter((entry) => names.has(entry.target));
-        // A time beyond the longest retry delay was set before the clock was set back.
-        const due = outbox.waiting.filter(
-          ({ notBefore }) => notBefore <= now || notBefore > now + (RETRY_DELAYS_MS.at(-1) ?? 0),
-        );
+        const due = outbox.waiting.filter((entry) => isDue(entry, host, now));
         return only.flatMap((target) => {
           const { send, drop } = bundle(
             target,
@@ -154,7 +155,10 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
               send.includes(entry) ||
               (send.length > 0 && entry.target === target.name && entry.failure !== null),
           );
-          for (const entry of taken) entry.notBefore = now + CLAIM_MS;
+          for (const entry of taken) {
+            entry.notBefore = now + CLAIM_MS;
+            if (host !== undefined) entry.triedOn = [...new Set([...(entry.triedOn ?? []), host])];
+          }
           return structuredClone(taken);
         });
       });
@@ -191,6 +195,18 @@ export function usableOutbox({ dir, local }: StateLocation, deps: { readonly clo
     if (!(error instanceof StateError)) throw error;
     return openOutbox(createSpareDir(local, 'outbox'), deps);
   }
+}
+
+/** A host that cannot deliver may be the first at every retry, so the others do not wait for its delay. */
+function isDue(
+  { notBefore, triedOn = [], mailedAt }: OutboxEntry,
+  host: string | undefined,
+  now: number,
+): boolean {
+  // A time beyond the longest retry delay was set before the clock was set back.
+  if (notBefore <= now || notBefore > now + (RETRY_DELAYS_MS.at(-1) ?? 0)) return true;
+  const isUnclaimed = notBefore > now + CLAIM_MS + MAX_CLOCK_SKEW_MS;
+  return isUnclaimed && mailedAt === undefined && host !== undefined && !triedOn.includes(host);
 }
 
 function wants(topics: NotifyTarget['topics'], { topic, unless, toAll }: Notice): boolean {

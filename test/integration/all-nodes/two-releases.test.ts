@@ -20,6 +20,8 @@ function titles({ ntfy }: Stage): string[] {
   return received.map(({ title }) => title);
 }
 
+const noRoute = (): Promise<never> => Promise.reject(new Error('no route to the internet'));
+
 async function mixedCluster(t: TestContext, older: string, size = 2, failover = '') {
   const play = await clusterOf(t, size, { to: PHONE.replace('true', 'false'), failover });
   runReleaseOn(play.stage, older, previous ?? assert.fail());
@@ -70,6 +72,19 @@ for (const older of ['pve1', 'pve2'])
       assert.deepEqual(news(), ['web is slow']);
       await play('web responds as usual', 3, 'expect 0 calls of /^POST/');
       assert.deepEqual(news(), []);
+    });
+
+    test('an alert arrives although that node cannot deliver it', async (t) => {
+      const { play, news } = await mixedCluster(t, older);
+      const { program } = play.stage;
+      play.stage.program = (start) =>
+        program(
+          start.runner.node === older
+            ? { ...start, runtime: { ...start.runtime, httpDispatcher: noRoute } }
+            : start,
+        );
+      await play('at 10.0.0.101:80 refused', 6);
+      assert.deepEqual(news(), ['web is down']);
     });
 
     test('a node failure is reported once, and the return of the node', async (t) => {
