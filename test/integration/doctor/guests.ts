@@ -52,6 +52,7 @@ export const GUESTS: readonly Fault[] = [
   ['storage-content', (p) => void (p.world = storage(p, 'nas', { content: ['iso'] })), 'backup-missing'],
   // The container fills the storage of its own node, which is another container's target.
   ['restore-tight', (p) => container(p, 105, { diskMiB: 300_000, usedMiB: 100 })],
+  ['guest-disk-full', (p) => container(p, 105, { diskMiB: 100, usedMiB: 99 })],
   ['restore-blocked', (p) => entry(p, 'ct1', 'failover: { restoreStorage: nas }')],
   ['restore-blocked', (p) => container(p, 104, { config: { mp0: '/srv/data,mp=/data' } })],
   ['candidate-none', (p) => yaml(p, 'nodes: [pve2]', 'nodes: [pve1]')],
