@@ -1,5 +1,6 @@
 /** Lists what currently requires operator action: the cause and the next step. Pure. */
 
+import { currentSlowness } from '../../decide/health/slow.ts';
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import { nodeKey, nodeOfHost, parseNodeKey } from '../../model/cluster/node-key.ts';
 import { conditionOf, kindOf } from '../../model/conditions.ts';
@@ -144,7 +145,10 @@ function sentTitle({ container, about, title }: Need): string {
 }
 
 /** The alert of a pause or a maintenance stays until the next run. */
-function hasBeenLifted({ paused, maintenance }: State, key: string): boolean {
+function hasBeenLifted({ paused, maintenance, containers, lastRunAt }: State, key: string): boolean {
+  // This alert outlasts its cause, so that it is not sent again each night.
+  if (kindOf(key) === 'slow')
+    return currentSlowness(containers[conditionOf(key)?.name ?? ''], lastRunAt ?? 0) === undefined;
   const { kind, name = '' } = conditionOf(key) ?? {};
   return kind === 'paused' ? paused === null : kind === 'maintenance' && !Object.hasOwn(maintenance, name);
 }

@@ -41,6 +41,12 @@ const CAUSES: Partial<Record<ConditionKind, Cause>> = {
     },
     /dns .*stopped-by-hand/,
   ],
+  slow: [
+    ({ containers }) => {
+      containers['dns'] = { ...emptyGuestState(), verdict: { kind: 'healthy', reason: 'slow: takes 6 s' } };
+    },
+    /dns .*slow: takes 6 s/s,
+  ],
   jobs: [
     ({ containers }) => {
       containers['dns'] = {
