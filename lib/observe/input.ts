@@ -37,6 +37,11 @@ export interface ObserveInput {
   readonly restoreFailed?: boolean | undefined;
   /** false: skips service checks, for cases where an online node's status is enough. Default true. */
   readonly services?: boolean | undefined;
+  /**
+   * false: skips what only a placement needs. While a storage of a node hangs, each read of a missing size blocks one
+   * of its three API workers. Default true.
+   */
+  readonly placement?: boolean | undefined;
   /** Targets that timed out in earlier polls of this process. Default: none. */
   readonly timeouts?: TimeoutCache | undefined;
 }

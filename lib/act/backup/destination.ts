@@ -1,7 +1,7 @@
 /** Finds the storages for a new backup, and records when a guest still lacks one that would survive its node. */
 
 import { knownMacs } from '../../decide/backups/identity.ts';
-import { nodeStoragesOf, storageOfNode } from '../../decide/backups/keepers.ts';
+import { nodeStoragesOf } from '../../decide/backups/keepers.ts';
 import { runningBackupText } from '../../decide/backups/node-busy.ts';
 import {
   backupDestinations,
@@ -10,8 +10,6 @@ import {
 } from '../../decide/backups/storages.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
-import { withReadings, withViews } from '../../model/cluster/reading.ts';
 import type { Copy } from '../../model/decision.ts';
 import {
   backupStoragesIn,
@@ -26,8 +24,6 @@ import { isServedByNode } from '../../observe/backups/storage-hosts.ts';
 import { FailedError } from '../../util/errors.ts';
 import { listed, shellWord } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
-import type { GuestContext } from '../operation/current-copy.ts';
-import { tryMeasuring } from '../operation/node-storage.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 
 type Location = Pick<Copy, 'cluster' | 'node' | 'vmid'>;
@@ -53,11 +49,7 @@ export async function findDestinations(
     const [storage = ''] = backupStoragesIn(guest, cluster);
     return [{ storage, isLocal: await isServedByNode({ ...context, state }, copy, storage) }];
   }
-  const observation = await withOwnStorage(
-    { ...context, guest },
-    copy,
-    await observeGuestFresh(context, guest, { services: false }),
-  );
+  const observation = await observeGuestFresh(context, guest, { services: false, placement: false });
   const record = state.containers[guest.name];
   const { current } = copiesOf(guest, observation, record);
   const macs = current === null ? guest.macs : knownMacs(guest, current, observation, record);
@@ -74,21 +66,6 @@ export async function findDestinations(
   const unreachable = unreachableStorages(guest, copy, observation).filter((id) => !ofNodes.includes(id));
   await assertNotStuck(context, copy, unreachable);
   return [first, ...others];
-}
-
-/** While any storage of a node hangs, Proxmox VE lists none of them as active. The root shell can still find its own. */
-async function withOwnStorage(
-  context: GuestContext,
-  { cluster, node }: Location,
-  observation: Observation,
-): Promise<Observation> {
-  const view = observation.clusters[cluster];
-  const storage = storageOfNode(context.guest, view, node);
-  if (view === undefined || storage === undefined) return observation;
-  const isUnreported = view.storages.every((each) => each.node !== node || !each.active);
-  return isUnreported && (await tryMeasuring(context, { cluster, node, storage })) !== null
-    ? withViews(observation, withReadings(view, { storages: [{ node, storage, active: true }] }))
-    : observation;
 }
 
 /** A job that writes to a failed storage keeps the node's vzdump lock, for which a new backup would wait three hours. */

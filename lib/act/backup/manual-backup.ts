@@ -36,7 +36,7 @@ export const ROUTINE_VARIABLE = 'PROXWARDEN_ROUTINE';
 
 /** Finds the guest's current copy. Throws FailedError if it cannot be backed up where it is. */
 async function locateCurrentCopy(context: ActContext, guest: ProtectedGuest): Promise<Copy> {
-  const observation = await observeGuestFresh(context, guest, { backups: false });
+  const observation = await observeGuestFresh(context, guest, { backups: false, placement: false });
   const record = context.state.read().containers[guest.name];
   const at = copiesOf(guest, observation, record).current;
   refuseOutdated(guest, observation, at);

@@ -19,7 +19,10 @@ import type { ActContext } from './context.ts';
 import { withExtension } from './extend-confirmation.ts';
 
 type Options = Partial<
-  Pick<ObserveInput, 'backups' | 'before' | 'services' | 'suspects' | 'requestedBackup' | 'restoreFailed'>
+  Pick<
+    ObserveInput,
+    'backups' | 'before' | 'placement' | 'services' | 'suspects' | 'requestedBackup' | 'restoreFailed'
+  >
 > & {
   readonly neighbours?: boolean;
   /** What a journal knows about the guests, and the state does not yet. */
@@ -60,6 +63,7 @@ async function observeOnce(
     neighbours = false,
     backups = true,
     before,
+    placement,
     services = true,
     suspects = [],
     requestedBackup,
@@ -86,6 +90,7 @@ async function observeOnce(
     focus,
     backups,
     before,
+    placement,
     services,
     suspects,
     requestedBackup,

@@ -92,7 +92,7 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
     assessments,
     due: due.map(({ guest }) => guest),
     // The source's bridges show which of the targets' bridges need a port.
-    targets: due.flatMap(({ guest, copies }) =>
+    targets: (input.placement === false ? [] : due).flatMap(({ guest, copies }) =>
       [...guest.nodes, copies.current, homeOf(guest, copies, observation)].filter((node) => node !== null),
     ),
     details,

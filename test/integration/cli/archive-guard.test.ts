@@ -208,6 +208,9 @@ test('a night yields its backups while another storage blocks the node’s repor
   storages.blockedOn.add('pve1');
   await home.nights(1);
   assert.deepEqual([home.keepers('cloud'), home.keepers('wiki')], [['pve2'], ['pve2']]);
+  await home.steps('expect at most 99999 reads', 'on pve1: run backup wiki', 'expect exit 0');
+  // Each would block one of the node's three API workers.
+  await home.steps('expect no reads of /pve1.storage.*status/');
   const bytes = storages.usage(storages.demand('local-lvm', 'pve1'), 'pve1').avail - 2 ** 32;
   storages.partialArchives.add({ storage: 'local-lvm', node: 'pve1', since: 0, bytes: () => bytes });
   assert.match((await home.run('backup cloud')).text, /does not fit on local-lvm \(the thin pool/);
