@@ -149,7 +149,7 @@ export function retainingRules(times: readonly number[], keep: RetentionPolicy):
     let left = keep[rule];
     for (const [index, at] of times.entries()) {
       if (left === 0) break;
-      if (retainedBy[index] !== null || covered.has(periodOf(at))) continue;
+      if (covered.has(periodOf(at))) continue;
       covered.add(periodOf(at));
       retainedBy[index] = `kept: ${rule}`;
       left -= 1;

@@ -198,10 +198,10 @@ export function whyNotRemovable(input: LeftoverInput, old: Copy): string | null 
   const proof = proofOf({ copy: old, observation, probes: [], inventory, state, now });
   if (proof.level !== 2) return `it is not proven to be stopped (${proof.rests.join('; ')})`;
   // A job may back up the stopped copy every few minutes. Whatever removes the copy waits for that backup.
-  const isBeingBackedUp = view.backupLocks?.some(({ vmid, cut }) => vmid === old.vmid && !cut) === true;
-  if (detail.lock !== null && view.backupLocks?.some(({ vmid, cut }) => vmid === old.vmid && cut) === true)
+  const backupLock = view.backupLocks?.find(({ vmid }) => vmid === old.vmid);
+  if (detail.lock !== null && backupLock?.cut === true)
     return `an interrupted backup has locked it; run \`${guestCommand(old, 'unlock')}\` on ${old.node}`;
-  if (detail.lock !== null && !isBeingBackedUp) return `it is locked (${detail.lock})`;
+  if (detail.lock !== null && backupLock === undefined) return `it is locked (${detail.lock})`;
   if (detail.protection)
     return `it is protected; run \`${guestCommand(old, 'set', '--protection 0')}\` on ${old.node}`;
   if (detail.template) return 'it is a template';
