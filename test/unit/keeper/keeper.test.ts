@@ -88,6 +88,9 @@ test('only our own surplus archives are deleted, and only once a good one replac
     surplus('own', 2, { ...newest, damaged: 'truncated' }, archive('own', 2), archive('own', 3)),
     [],
   );
+  // A truncated archive on the keeper does not replace the good one on the guest's own node either.
+  assert.deepEqual(surplus('own', 2, { ...newest, size: 1 }, archive('own', 2)), []);
+  assert.deepEqual(surplus('own', 2, newest, second, third), [], 'a node deletes only from its own storage');
   // While the copying fails, the guest's own node retains as many as the keeper would.
   const uncopied = [1, 2, 3].map((hours) => archive('own', hours));
   assert.deepEqual(surplus('own', 2, archive('keeper', 9), ...uncopied), ['own:backup/3h']);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { chooseBackup, type BackupRules } from '../../../../lib/decide/backups/choose.ts';
+import { chooseBackup, LATEST_BACKUP, type BackupRules } from '../../../../lib/decide/backups/choose.ts';
 import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
 import { keptArchiveNotes } from '../../../../lib/model/copies/kept-archive.ts';
 import { fc } from '../../../seeded.ts';
@@ -287,4 +287,42 @@ test('an operator may name any backup of the guest', () => {
     assert.equal(chooseBackup([backup], rules()).chosen, null);
     assert.equal(chooseBackup([backup], rules(request)).chosen, backup);
   }
+});
+
+test('a named backup of another vmid is rejected unless it may be of the guest', () => {
+  for (const patch of [{ archived: archivedOf({ macs: ['AA'] }) }, { type: 'qemu' as const }]) {
+    const backup = backupOf({ vmid: 4711, ...patch });
+    const request = { named: { volid: backup.volid, acceptAgeMs: 0 } };
+    assert.equal(chooseBackup([backup], rules(request)).chosen, null);
+  }
+});
+
+const latest: readonly (readonly [string, readonly number[], number | null])[] = [
+  ['the usual choice, although an older one could be accepted', [1, 25], 1],
+  ['the newest one whose data loss is accepted', [25, 26], 25],
+  ['none if the newest loses more than is accepted', [31], null],
+  ['none if there is none', [], null],
+];
+for (const [what, ages, expected] of latest)
+  test(`the latest backup is ${what}`, () => {
+    const { chosen } = chooseBackup(
+      ages.map((hours) => backupOf({ minutes: hours * 60 })),
+      rules({ named: { volid: LATEST_BACKUP, acceptAgeMs: 30 * HOUR } }),
+    );
+    assert.equal(chosen === null ? null : (NOW - chosen.at) / HOUR, expected);
+  });
+
+test('an older backup is rejected for its own fault, and for its age if it was never read', () => {
+  const unreadable = backupOf({ minutes: 120, archived: null, problem: 'truncated archive' });
+  const unread = backupOf({ minutes: 180, archived: null });
+  assert.deepEqual(
+    chooseBackup([backupOf(), unreadable, unread], rules()).rejected.map(({ why }) => why),
+    ['truncated archive', 'older than nas:backup/ct101-60min'],
+  );
+});
+
+test('a copy does not fall back to its source backup because the host’s clock is in doubt', () => {
+  const own = backupOf({ ...ofCopy, minutes: -30, clock: { aheadMs: HOUR, isSure: false } });
+  const { chosen, isClockWrong } = chooseBackup([own, origin], rules({ current: moved }));
+  assert.deepEqual([chosen, isClockWrong], [null, true]);
 });

@@ -5,6 +5,7 @@ import * as z from 'zod';
 import { formatBackupNotes } from '../../../../lib/decide/backups/notes.ts';
 import { retainingRules, prunePlan, type PruneRules } from '../../../../lib/decide/backups/prune.ts';
 import type { BackupView } from '../../../../lib/model/cluster/storage.ts';
+import type { Lineage } from '../../../../lib/model/copies/lineage.ts';
 import type { RetentionPolicy } from '../../../../lib/model/inventory/inventory.ts';
 import type { Draft } from '../../../draft.ts';
 import { fc } from '../../../seeded.ts';
@@ -220,6 +221,18 @@ const spared: readonly (readonly [string, RegExp, BackupView, Partial<PruneRules
   ['failed its verification', /verification failed/, ours(90, { verification: 'failed' })],
   ['not created by ProxWarden', /not created by ProxWarden/, backupOf({ minutes: 90, notes: 'nightly' })],
   [
+    'a job’s, whose config was not read',
+    /not created by ProxWarden/,
+    backupOf({ minutes: 90, archived: null }),
+  ],
+  [
+    'a job’s, whose config was not read, with --all',
+    /has not been read/,
+    backupOf({ minutes: 90, archived: null }),
+    { all: true },
+  ],
+  ['our own, whose config was not read', /has not been read/, ours(90, { archived: null })],
+  [
     'with our notes for another guest',
     /not created by ProxWarden/,
     ours(90, { notes: OURS.replace('dns', 'web') }),
@@ -402,5 +415,51 @@ test('a failed node’s backups are pruned up to the restored one, and later one
   assert.deepEqual(
     entries.filter((e) => e.remove).map((e) => e.backup.volid),
     [volid(20), volid(19), volid(18)],
+  );
+});
+
+test('a backup that an operation has protected is not reported as the owner’s protected backup', () => {
+  const backup = ours(90, { protected: true });
+  const isProtected = (...inUse: string[]) =>
+    prunePlan([backup], rules({ inUse: new Set(inUse) }))[0]?.isProtected;
+  assert.deepEqual([isProtected(), isProtected(backup.volid)], [true, false]);
+});
+
+/** Whether the original's backup is removed. The current copy has replaced CT 1000101, whose backup has this line. */
+function isOriginalPruned(patch: Partial<Lineage>, macs = [MAC]): boolean {
+  const first = lineOf({ whole: 'yes', at: NOW - 4 * HOUR, ...patch });
+  const line = lineOf({ epoch: 2, vmid: 2_000_101, supersedes: 'pve2/1000101@1', whole: 'yes' });
+  const original = backupOf({ minutes: 300 });
+  const backups = [
+    backupOf({ vmid: 2_000_101, minutes: 30, archived: archivedOf({ lineage: line }) }),
+    backupOf({ vmid: 1_000_101, minutes: 180, archived: archivedOf({ lineage: first, macs }) }),
+    original,
+  ];
+  const current = at('pve2/2000101@2', { since: line.at });
+  return prunePlan(backups, rules({ current, line, all: true })).some(
+    ({ backup, remove }) => backup === original && remove,
+  );
+}
+
+test('only an unbroken series of the guest’s own lineage lines makes an old backup redundant', () => {
+  assert.equal(isOriginalPruned({}), true);
+  assert.equal(isOriginalPruned({}, ['AA']), false, 'the line is in a backup of another guest');
+  assert.equal(isOriginalPruned({ supersedes: 'unknown' }), false, 'the line names no copy');
+});
+
+test('a lineage line that names a later copy as its predecessor makes no backup redundant', () => {
+  const line = lineOf({ epoch: 3, vmid: 3_000_101, supersedes: 'pve2/1000101@1' });
+  const lines = [
+    line,
+    lineOf({ epoch: 1, vmid: 1_000_101, supersedes: 'pve2/2000101@2', whole: 'yes' }),
+    lineOf({ epoch: 2, vmid: 2_000_101 }),
+  ];
+  const backups = lines.map((lineage, index) =>
+    backupOf({ vmid: lineage.vmid, minutes: 30 + index * 120, archived: archivedOf({ lineage }) }),
+  );
+  const current = at('pve2/3000101@3', { since: line.at });
+  assert.deepEqual(
+    prunePlan(backups, rules({ current, line, all: true })).map(({ remove }) => remove),
+    [false, false, false],
   );
 });

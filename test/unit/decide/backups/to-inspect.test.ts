@@ -59,3 +59,12 @@ test('the search ends at the first backup that is only too old, or whose guest i
   assert.deepEqual(inspected({ guest: containerOf({ backup: { maxAgeMs: MINUTE } }) }), [5]);
   assert.deepEqual(inspected({ macs: [] }), [5]);
 });
+
+test('a backup that is still being written is not read, even on request', () => {
+  assert.deepEqual(
+    inspected({ requested: 'nas:backup/ct101-5min' }, (minutes) =>
+      minutes === 5 ? { unfinished: 'it grows' } : {},
+    ),
+    [10],
+  );
+});

@@ -2,10 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import { copyHistory, type HistoryInput } from '../../../../lib/decide/leftovers/copy-history.ts';
-import { uniqueData, type UniqueDataInput } from '../../../../lib/decide/leftovers/unique-data.ts';
+import {
+  uniqueData,
+  whyUnstartedIsKept,
+  type UniqueDataInput,
+} from '../../../../lib/decide/leftovers/unique-data.ts';
 import { dataNotInBackup } from '../../../../lib/decide/target/omissions.ts';
 import type { ArchivedConfig } from '../../../../lib/model/cluster/guest-config.ts';
 import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
+import { composeDescription } from '../../../../lib/model/copies/lineage.ts';
 import type { Draft } from '../../../draft.ts';
 import { archivedOf, backupOf, configOf, NOW } from '../../../support/decide/parts.ts';
 import { world, type World } from '../../../support/decide/world.ts';
@@ -125,6 +130,8 @@ test('a restore over a VM destroys only the disks that the backup replaces', () 
   assert.equal(names(moved(), { copy, isOverwrite: true }), '');
   const successor = contents({ mounts: [DISK, second] });
   assert.equal(names(moved(), { copy, successor, isOverwrite: true }), 'scsi1');
+  const passedThrough = contents({ mounts: [DISK, { ...second, backup: false, dumped: true }] });
+  assert.equal(names(moved(), { copy, successor: passedThrough, isOverwrite: true }), 'scsi1');
 });
 
 const successors: readonly (readonly [string, Parameters<typeof moved>[1], boolean])[] = [
@@ -190,4 +197,33 @@ test('lists the data that no backup contains', () => {
     'dev1',
     '/srv/cache',
   ]);
+});
+
+test('only a container’s snapshot with the name of a backup’s is temporary', () => {
+  const copy = { ...contents(), type: 'qemu' as const };
+  assert.equal(names(moved(), { copy, snapshots: ['vzdump'] }), 'snapshot:vzdump');
+});
+
+test('a copy without disks has no changes to lose', () => {
+  assert.equal(names(moved([undefined, 'yes']), { copy: contents({ mounts: [] }) }), '');
+});
+
+test('notes are unique if only the successor’s were shortened, and the copy was in service', () => {
+  const description = composeDescription({
+    sentence: 'A copy.',
+    line: null,
+    previous: 'x'.repeat(20_000),
+    isFromBackup: true,
+  });
+  const successor = { ...contents(), description };
+  assert.equal(names(moved(), { successor }), 'notes');
+  assert.equal(names(moved(), { successor, copy: successor }), '');
+  assert.equal(names(moved(), { successor, history: { kind: 'unstarted' } }), '');
+});
+
+test('an unstarted copy is kept only after a task that may have changed its data', () => {
+  const copy = contents({ mounts: [DISK, { ...DISK, key: 'mp0', backup: false }] });
+  for (const type of ['vzrestore', 'vzstop', 'vzshutdown', 'vzdump', 'vncproxy'])
+    assert.equal(whyUnstartedIsKept(copy, [{ type }]), null, type);
+  assert.match(whyUnstartedIsKept(copy, [{ type: 'vzstart' }]) ?? '', /task vzstart.* mp0/);
 });

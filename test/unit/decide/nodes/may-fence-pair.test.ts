@@ -52,3 +52,24 @@ test('a daily check of an earlier address does not allow a fence', () => {
   w.node('pve1').ip = '10.0.0.21';
   assert.match(why(w) ?? '', /address of pve1 has changed/);
 });
+
+test('a node of a mutual pair is fenced only on request, and never by its own instance', () => {
+  const w = new World(['pve1']).has().dies('pve1').plug('pve1');
+  w.view.standalone = true;
+  const nodes = [
+    { cluster: 'home', node: 'pve1' },
+    { cluster: 'cellar', node: 'pve2' },
+  ] as const;
+  const asked = (own: 0 | 1, isRequested: boolean): string | null => {
+    const inventory = { ...w.inventory, mutual: { nodes, own: nodes[own] } };
+    return whyNotFence(
+      { inventory, observation: w.observation, state: w.state },
+      w.view,
+      'pve1',
+      isRequested,
+    );
+  };
+  assert.equal(asked(1, true), null);
+  assert.match(asked(1, false) ?? '', /only after your confirmation/);
+  assert.match(asked(0, true) ?? '', /ProxWarden runs on pve1/);
+});

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { whyNotFence, fenceBackoffReason } from '../../../../lib/decide/nodes/may-fence.ts';
+import { withIsolatedNode } from '../../../../lib/decide/nodes/watchdog.ts';
 import { lineOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
 import { world, type World } from '../../../support/decide/world.ts';
 
@@ -63,6 +64,11 @@ const forbidden: readonly (readonly [string, RegExp, World])[] = [
     dead().but((w) => void (w.node('pve1').apiAnswers = null)),
   ],
   [
+    'its watchdog has reset it, and it is back without quorum',
+    /API of pve1 responds/,
+    dead().but((w) => void Object.assign(w.view, withIsolatedNode(w.view, 'pve1'))),
+  ],
+  [
     'its endpoint responds, without quorum',
     /API of pve1 responds/,
     dead().but((w) => void Object.assign(w.view.endpoints[0] ?? {}, { ok: true })),
@@ -71,6 +77,13 @@ const forbidden: readonly (readonly [string, RegExp, World])[] = [
     'its own address responds to a ping',
     /pve1 responds to ping \(10\.0\.0\.11\)/,
     dead().but((w) => void (w.node('pve1').pingAnswers = true)),
+  ],
+  [
+    'its fence may control another machine',
+    /pve1 will not be fenced automatically/,
+    dead().but(
+      (w) => void (w.state.suspectFences['home/pve1'] = { at: NOW, others: [], hasMisreported: true }),
+    ),
   ],
   [
     'two quorate views differ',

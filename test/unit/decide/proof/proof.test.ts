@@ -124,6 +124,24 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
     stopped().but((w) => w.view.ha.push({ ...haStarted, state: 'disabled' })),
   ],
   [
+    'HA wants it stopped',
+    2,
+    /pve1 reports that CT 101 is stopped/,
+    stopped().but((w) => w.view.ha.push({ ...haStarted, state: 'stopped' })),
+  ],
+  [
+    'HA ignores it',
+    2,
+    /pve1 reports that CT 101 is stopped/,
+    stopped().but((w) => w.view.ha.push({ ...haStarted, state: 'ignored' })),
+  ],
+  [
+    'its tasks were not read, so a start may be running',
+    0,
+    /a start of CT 101 may be in progress/,
+    stopped().changeDetail('pve1', 101, { lastTask: { unread: 'no response' } }),
+  ],
+  [
     'the state read is too old',
     0,
     /read 11 s ago/,
@@ -247,6 +265,29 @@ const rows: readonly (readonly [string, ProofLevel, RegExp, World])[] = [
         w.fences['pve1'] = [HTTP_FENCE];
         recordFenceVerified(w.state, 'home/pve1', HTTP_FENCE, NOW - HOUR);
       }),
+  ],
+  [
+    'another guest on the node responds, and a fence that was never rehearsed reports off',
+    0,
+    /its guest web responds/,
+    neighbour().plug('pve1').reads('pve1', 'off'),
+  ],
+  [
+    'another guest on the node responds, and only the watchdog reports off, beside a rehearsed fence',
+    0,
+    /its guest web responds/,
+    neighbour()
+      .reads('pve1', 'off', 'ha-watchdog')
+      .but((w) => {
+        w.fences['pve1'] = [HTTP_FENCE];
+        recordFenceVerified(w.state, 'home/pve1', HTTP_FENCE, NOW - HOUR);
+      }),
+  ],
+  [
+    'the manual fence has no confirmation',
+    1,
+    /2 other nodes with quorum report pve1 as offline/,
+    dead().reads('pve1', 'unknown', 'manual'),
   ],
   ['an address responds that is checked for the guest, but is not its own', 0, /gets a response/, proxied()],
   ['such an address responds, and the fence reports off', 3, /power off/, proxied().reads('pve1', 'off')],
@@ -521,3 +562,15 @@ test('the proof for a VM that is being backed up does not claim that it has no i
   assert.match(rests.join(), /was stopped before the running backup started/);
   assert.doesNotMatch(rests.join(), /no interface/);
 });
+
+const locks = [
+  ['an interrupted backup has locked the guest', { node: 'pve1', vmid: 101, cut: true }, true],
+  ['the backup is still running', { node: 'pve1', vmid: 101, cut: false }, false],
+  ['the lock is on another guest', { node: 'pve1', vmid: 102, cut: true }, false],
+  ['the lock is on the same vmid on another node', { node: 'pve2', vmid: 101, cut: true }, false],
+] as const;
+for (const [what, lock, isAdvised] of locks)
+  test(`an unlock is ${isAdvised ? 'advised' : 'not advised'} if ${what}`, () => {
+    const { raise } = proof(world().but((w) => void (w.view.backupLocks = [lock])));
+    assert.equal(raise.join().includes('`pct unlock 101`'), isAdvised);
+  });

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { rivalWaitMs, startProblems, type StartInput } from '../../../../lib/decide/proof/start.ts';
 import type { Lineage } from '../../../../lib/model/copies/lineage.ts';
+import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import { at, detailOf, guestOf, NOW } from '../../../support/decide/parts.ts';
 import { world } from '../../../support/decide/world.ts';
 
@@ -63,4 +64,11 @@ test('a standby waits ten seconds, until another host’s earlier proof has expi
 test('another copy wins if its start was requested by then', () => {
   assert.equal(rivalWaitMs(taken(2_000, { phase: 'live' })), 10_000);
   assert.match(startProblems(taken(13_000, { phase: 'live' })).join(), /is starting CT 1000101 on pve2/);
+});
+
+test('a standby does not wait for a copy that this host has abandoned', () => {
+  const input = taken(2_000, { phase: 'restored' });
+  const attempts = [at('pve2/1000101@1', { phase: 'restored', operation: 'op-b' })];
+  const dns = { ...(input.state.containers['dns'] ?? emptyGuestState()), attempts };
+  assert.equal(rivalWaitMs({ ...input, state: { ...input.state, containers: { dns } } }), 0);
 });

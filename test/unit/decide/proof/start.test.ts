@@ -1,8 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { asIfStopped, startProblems, type PlannedStart } from '../../../../lib/decide/proof/start.ts';
+import {
+  asIfStopped,
+  copyObjections,
+  startObjections,
+  startProblems,
+  type PlannedStart,
+} from '../../../../lib/decide/proof/start.ts';
+import { formatLineage } from '../../../../lib/model/copies/lineage.ts';
 import type { Copy } from '../../../../lib/model/decision.ts';
-import { at, guestOf, lineOf, MINUTE } from '../../../support/decide/parts.ts';
+import { at, configOf, guestOf, lineOf, MINUTE } from '../../../support/decide/parts.ts';
 import { world, World } from '../../../support/decide/world.ts';
 
 const ORIGINAL = at('pve1/101@0');
@@ -12,7 +19,7 @@ function problems(
   w: World,
   copy = COPY,
   from: Copy | null = ORIGINAL,
-  how: Pick<PlannedStart, 'fromSilent' | 'ranHere'> = {},
+  how: Pick<PlannedStart, 'fromSilent' | 'ranHere' | 'seenStopped'> = {},
 ): string[] {
   const { inventory, observation, now, state } = w;
   return startProblems({ guest: w.container(), copy, from, inventory, observation, now, state, ...how });
@@ -73,6 +80,11 @@ const alive: readonly (readonly [string, RegExp, (w: World) => unknown])[] = [
     (w) => w.guard('pve2', 1_000_101),
   ],
   ['the copy is locked', /locked \(create\)/, (w) => w.changeDetail('pve2', 1_000_101, { lock: 'create' })],
+  [
+    'a restore has emptied the copy’s config',
+    /CT 1000101 is not completely restored/,
+    (w) => w.changeDetail('pve2', 1_000_101, { type: 'qemu', macs: [], config: configOf({ mounts: [] }) }),
+  ],
   [
     'there is a later copy',
     /CT 2000101 on pve3 is a newer copy/,
@@ -252,4 +264,104 @@ test('a start in place needs a proof only for superseded copies', () => {
 test('the original is never started beside its copy', () => {
   const w = world().copy().stops('pve2', 1_000_101).stops('pve1', 101).answers('dns', 'silent');
   assert.match(problems(w, ORIGINAL, null).join(), /CT 1000101 on pve2 is a newer copy/);
+});
+
+test('an unstarted copy needs a proof only while its node responds, or before a failover', () => {
+  const attempt = at('pve3/2000101@2', { phase: 'restored', operation: lineOf().operation });
+  const abandon = (w: World): World =>
+    w
+      .copy({ epoch: 2, node: 'pve3', phase: 'restored' }, 'stopped', false)
+      .record('dns', { attempts: [{ ...attempt, unstarted: true }] });
+  const inPlace = (): World => abandon(world().stops('pve1', 101).answers('dns', 'silent'));
+  const unproven = /CT 2000101 on pve3 is (not proven to be|probably) off/;
+  assert.deepEqual(problems(inPlace().dies('pve3'), ORIGINAL, null), []);
+  const started = inPlace().changeDetail('pve3', 2_000_101, { status: 'running' });
+  assert.match(problems(started, ORIGINAL, null).join(), unproven);
+  assert.match(problems(abandon(ready()).dies('pve3')).join(), unproven);
+});
+
+const devices = [
+  ['a new copy that a token has restored', 'restored', 'api', '0000:01:00', false],
+  ['a new copy with a mapping, restored by a root shell', 'restored', 'shell', 'mapping=gpu', false],
+  ['a new copy to which a root shell has given it back', 'restored', 'shell', '0000:01:00', true],
+  ['a copy that has been in service', 'live', 'api', '0000:01:00', true],
+] as const;
+for (const [what, phase, restoreVia, path, mayStart] of devices)
+  test(`a device whose loss is accepted ${mayStart ? 'may stay on' : 'blocks the start of'} ${what}`, () => {
+    const w = ready()
+      .entry('dns', { failover: { restoreVia, acceptLoss: ['hostpci0'] } })
+      .changeDetail('pve2', 1_000_101, {
+        description: formatLineage(lineOf({ phase })),
+        config: configOf({ devices: [{ key: 'hostpci0', path }] }),
+      });
+    const found = copyObjections({ guest: w.container(), copy: COPY, observation: w.observation });
+    assert.deepEqual(
+      found.map(({ text }) => text),
+      mayStart ? [] : ['CT 1000101 still has hostpci0'],
+    );
+  });
+
+test('a copy in a cluster that was not polled is neither blamed nor taken for stopped', () => {
+  const w = ready();
+  const copy = { ...COPY, cluster: 'attic' };
+  assert.deepEqual(copyObjections({ guest: w.container(), copy, observation: w.observation }), []);
+  assert.deepEqual(asIfStopped(w.observation, w.container(), copy), w.observation);
+});
+
+const unreadAt = (node: string, vmid: number) => ({ onbootUnread: [{ node, vmid, why: 'ssh failed' }] });
+const missingBlocks = [
+  ['its onboot setting was not read', unreadAt('pve1', 101), { isRetried: true, advisesShell: true }],
+  ['only another guest was not read', unreadAt('pve1', 102), { isRetried: false, advisesShell: false }],
+  ['only another node was not read', unreadAt('pve3', 101), { isRetried: false, advisesShell: false }],
+  ['the HA entries were not read', { haProblem: 'no response' }, { isRetried: true, advisesShell: false }],
+  [
+    'no block is possible, whatever its onboot setting is',
+    { ...unreadAt('pve1', 101), mayGuard: false },
+    { isRetried: false, advisesShell: false },
+  ],
+] as const;
+for (const [what, patch, expected] of missingBlocks)
+  test(`an original without an autostart block ${expected.isRetried ? 'delays' : 'forbids'} the start if ${what}`, () => {
+    const w = deadReady();
+    Object.assign(w.view, { ha: [] }, patch);
+    const { inventory, observation, now, state } = w;
+    const found = startObjections({
+      guest: w.container(),
+      copy: COPY,
+      from: ORIGINAL,
+      inventory,
+      observation,
+      now,
+      state,
+    });
+    assert.deepEqual(
+      found.map(({ lacksEvidence, next }) => ({
+        isRetried: lacksEvidence,
+        advisesShell: next !== undefined,
+      })),
+      [expected],
+    );
+  });
+
+test('a hibernated VM may be started', () => {
+  assert.deepEqual(problems(ready().changeDetail('pve2', 1_000_101, { lock: 'suspended' })), []);
+});
+
+test('only the copy that is to be stopped is taken for stopped', () => {
+  const w = world().runs('pve1', 102).runs('pve2', 101);
+  const { details = [] } = asIfStopped(w.observation, w.container(), ORIGINAL).clusters['home'] ?? {};
+  assert.deepEqual(
+    details.map(({ status }) => status),
+    ['stopped', 'running', 'running'],
+  );
+});
+
+test('a rollback needs no new proof for an older copy that its journal shows as stopped', () => {
+  const w = world().copy().stops('pve2', 1_000_101).answers('dns', 'silent').dies('pve1');
+  const source = at('pve2/1000101@1');
+  assert.notDeepEqual(problems(w, source, null), []);
+  assert.deepEqual(
+    problems(w, source, null, { seenStopped: { at: w.now - MINUTE, copies: [ORIGINAL] } }),
+    [],
+  );
 });
