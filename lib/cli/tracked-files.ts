@@ -29,7 +29,9 @@ export async function findTrackedFiles(
   /** Empty also if git refuses the repository, in which this user then cannot commit either. */
   const trackedIn = async (dir: string, path: string): Promise<string[]> => {
     if (!withAncestors(dir).some((folder) => existsSync(join(folder, '.git')))) return [];
-    const { stdout } = await $`git -c core.fsmonitor= -C ${dir} ls-files -z -- ${path}`;
+    // A pull request can contain a bare repository, whose config could name a program.
+    const { stdout } =
+      await $`git -c core.fsmonitor= -c safe.bareRepository=explicit -C ${dir} ls-files -z -- ${path}`;
     return stdout.split('\0').filter((name) => name !== '');
   };
   const found: TrackedFile[] = [];

@@ -13,21 +13,35 @@ const VALIDATE = [COMMAND, 'validate', '--inventory', resolve('inventory/example
 const has = (program: string): boolean => spawnSync(program, ['-V']).status === 0;
 
 test(
-  'validate executes nothing and opens no socket',
+  'validate executes only git, to list files, and opens no socket',
   { skip: has('strace') ? false : 'needs strace' },
   (t) => {
     const log = join(tempFolder(t), 'calls');
     const ran = spawnSync(
       'strace',
-      ['-f', '-e', 'trace=execve,execveat,socket,connect', '-o', log, process.execPath, ...VALIDATE],
+      [
+        '-f',
+        '-s',
+        '400',
+        '-e',
+        'trace=execve,execveat,socket,connect',
+        '-o',
+        log,
+        process.execPath,
+        ...VALIDATE,
+      ],
       { env: { PATH: process.env['PATH'] } },
     );
     assert.equal(ran.status, 0, String(ran.stderr));
     const calls = readFileSync(log, 'utf8')
       .split('\n')
       .filter((line) => /\b(execve|execveat|socket|connect)\(/.test(line));
-    assert.equal(calls.length, 1, calls.join('\n'));
     assert.match(calls[0] ?? '', /execve\(/);
+    for (const call of calls.slice(1))
+      assert.match(
+        call,
+        /execve\(.*\["(sh", "-c", ")?git.*core\.fsmonitor=.*bareRepository=explicit.*ls-files/,
+      );
   },
 );
 

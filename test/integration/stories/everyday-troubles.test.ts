@@ -33,7 +33,8 @@ for (const kind of KINDS)
         'expect 1 mails of /./',
         (stage) => assert.deepEqual(operationsOf(stage), []),
         'web responds never',
-        `cron 5${flags}`,
+        `cron 4${flags}`,
+        'wait 1m',
         `expect 1 ${STOPS}`,
       ]));
 
@@ -193,7 +194,7 @@ for (const kind of KINDS)
     playHome({ ...AUTOMATIC, kind }, [
       ...RESTORES_NOWHERE,
       `expect 1 ${BACKUPS}`,
-      'expect mail /unsupported version.*proxwarden history web/',
+      'expect mail /proxwarden history web.*unsupported version/',
       'tasks well',
       'each start of 101 on pve1 fails with startup failed',
       'cron 25',
