@@ -158,11 +158,10 @@ else
     t.after(() => workers.close());
     const play = async (name: string): Promise<string[]> =>
       z.array(z.string()).parse(JSON.parse(await workers.run(name)));
-    const lists = await Promise.all([
-      ...[...Object.keys(OWN_STEPS), ...SCENARIOS].map(play),
-      keysOfRealRuns(t),
-    ]);
-    const found = new Set(lists.flat());
+    // First, so that a failed scenario leaves no lab listening, which would keep this process from ending.
+    const real = await keysOfRealRuns(t);
+    const lists = await Promise.all([...Object.keys(OWN_STEPS), ...SCENARIOS].map(play));
+    const found = new Set([...real, ...lists.flat()]);
 
     const recorded = readFileSync(KEYS, 'utf8').split('\n').filter(Boolean);
     if (RECORD) writeFileSync(KEYS, `${[...new Set([...recorded, ...found])].toSorted().join('\n')}\n`);

@@ -141,7 +141,8 @@ function recording({ runtime, clock, serve }: Start, add: (source: string, json:
 function* storedFiles(dir: string): Generator<[source: string, json: string]> {
   for (const file of readdirSync(dir, { recursive: true, encoding: 'utf8' })) {
     const source =
-      /^(plans)\/.+\.json$/.exec(file)?.[1] ?? /^(?!state\.|inventory\.)([\w-]+)\.json$/.exec(file)?.[1];
+      /^(plans)\/.+\.json$/.exec(file)?.[1] ??
+      /^(?!state\.|inventory\.|neighbors\.)([\w-]+)\.json$/.exec(file)?.[1];
     if (source === undefined) continue;
     yield [`(stored-${source})`, readFileSync(join(dir, file), 'utf8')];
   }
