@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
+import { openState } from '../../../lib/state/store.ts';
 import { MINUTE_MS } from '../../../lib/util/units.ts';
 import { AUTOMATIC, KINDS, playHome } from './one-guest.ts';
 
@@ -44,10 +45,26 @@ test('a copy whose check cannot be run is reported as not verified', () =>
   playHome(withNameServer('pve1', `checks: [${BY_NAME}]`), [
     'cron 2',
     'expect audit web automatic',
+    // Version 0.5.0 has recorded no address.
+    async (stage) => {
+      await stage.run(
+        openState(stage.stateOf('a'), { clock: stage.clock }).update(
+          ({ containers }) => void delete containers['web']?.passedAt,
+        ),
+      );
+    },
     'kill pve1',
     'cron 3',
-    'expect mail /not verified/',
+    'expect mail /web is running on pve2, not verified/',
     'expect health web inconclusive',
+  ]));
+
+test('a copy is verified at the address where its check has last passed', () =>
+  playHome(withNameServer('pve1', `checks: [${BY_NAME}]`), [
+    'cron 2',
+    'kill pve1',
+    'cron 3',
+    'expect mail /web is up again, on pve2/',
   ]));
 
 test('a check that cannot be run does not excuse another that fails', () =>
