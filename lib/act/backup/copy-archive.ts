@@ -145,7 +145,9 @@ export function moveTransferSteps({ from, target, takes }: FailoverAction): Step
         throw new PveError(`the state of ${guestLabel(from)} is unknown`, {
           outcome: 'unknown',
         });
-      if (status === 'running' || (lastTask?.startedAt ?? 0) > (data.backupAt ?? Infinity))
+      // A backup is used again after starts that have failed.
+      const isExcused = data.isBackupReused === true && lastTask?.ok === false;
+      if (status === 'running' || (!isExcused && (lastTask?.startedAt ?? 0) > (data.backupAt ?? Infinity)))
         throw new BlockedError(`${guestLabel(from)} was started after its backup, which lacks its changes`);
     };
     const note = await transferNow(context, { volid: data.ownBackup, from: from.node, to, assertWanted });

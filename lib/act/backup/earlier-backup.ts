@@ -5,7 +5,7 @@ import { isMarkedDamaged } from '../../decide/backups/damaged.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { mayChangeData } from '../../decide/leftovers/copy-history.ts';
 import { isTask } from '../../model/cluster/guest-kind.ts';
-import { storageOf } from '../../model/cluster/volid.ts';
+import { storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { isSuccessStatus, type TaskListEntry } from '../../pve/replies/guest.ts';
 import { orUnknown } from '../../util/errors.ts';
@@ -32,7 +32,7 @@ export async function configChecksum(
 /** Null: there is none, or a read has failed, so a new backup is needed. */
 export async function earlierBackup(
   context: OperationContext,
-  { from }: FailoverAction,
+  { from, target, takes }: FailoverAction,
 ): Promise<Pick<CreatedBackup, 'volid' | 'at'> | null> {
   const { op, operations, state, signal } = context;
   if (op.data.backedUpConfig === undefined) return null;
@@ -46,11 +46,14 @@ export async function earlierBackup(
     return null;
   if (backedUpConfig !== op.data.backedUpConfig || isMarkedDamaged(state.read(), volid)) return null;
   const api = await quorateApi(context, from.cluster);
+  // Without shared storage, the archive is deleted on the source's node once it has been copied to the target.
+  const [node, kept] =
+    takes?.copy === undefined ? [from.node, volid] : [target.node, volidOnStorage(takes.copy.storage, volid)];
   const [backups, tasks] = await Promise.all([
-    orUnknown(api.backups(from.node, storageOf(volid), { signal }), signal),
+    orUnknown(api.backups(node, storageOf(kept), { signal }), signal),
     orUnknown(api.tasks(from.node, { vmid: from.vmid, since: 0 }, { signal }), signal),
   ]);
-  const backup = backups?.find((each) => each.volid === volid && each.unfinished === null);
+  const backup = backups?.find((each) => each.volid === kept && each.unfinished === null);
   // The log must reach back to that backup, by the node's own clock.
   if (backup === undefined || tasks?.some(({ startedAt }) => startedAt <= backup.at) !== true) return null;
   const wasUsed = tasks.some(
@@ -61,7 +64,7 @@ export async function earlierBackup(
   );
   return wasUsed || (state.read().containers[op.container]?.lastHealthyAt ?? 0) > earlier.createdAt
     ? null
-    : backup;
+    : { volid, at: backup.at };
 }
 
 function hasFailed({ exitstatus }: TaskListEntry): boolean {

@@ -15,7 +15,7 @@ import { WorldFile } from '../../support/harness/world.ts';
 import { RUNS, SEED, SHOW } from '../../support/switches.ts';
 import { playOn } from '../staged.ts';
 
-const SAMPLE = [1, 2, 3, 4, 5, 6, 7, 8];
+const SAMPLE = [1, 2, 3, 4, 5, 6, 7, 8, 288148103];
 const DAY = 1440;
 /** Polls are frequent for this many minutes, and then as rare as they may be for failures to count. */
 const DENSE = 20;
