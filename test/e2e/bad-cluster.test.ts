@@ -157,7 +157,7 @@ describe('the API', { concurrency: 2 }, () => {
       '/storage/nas',
       'Datastore.Audit',
       4,
-      /the backup storage nas is not available on pve1.*\n {2}→ .*`proxwarden doctor`/,
+      /the backup storage nas is not available on pve1[^]*`proxwarden init --rights`/,
     ],
     [
       '/storage/local',

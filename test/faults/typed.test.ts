@@ -126,8 +126,9 @@ async function typed({ scenario: name, text }: Advice): Promise<string> {
     if (real === undefined) return 'the advice was not shown again';
     stage.program = here;
     if (real.includes('`- manual`')) takeWords(stage, real);
-    // The operator removes the cause of the slow responses first, as advised.
-    if (/check the load|and `proxwarden unpause`/.test(real)) await carryOut(stage, 'no faults');
+    // Where the advice says to remove the cause first, or to wait until it is gone, the operator does.
+    if (/check the load|and `proxwarden unpause`|once \S+ responds, run `proxwarden failback/.test(real))
+      await carryOut(stage, 'no faults');
     // The warnings of the daily check refer to doctor for details.
     const isPrediction = commandsIn(real).includes('proxwarden doctor');
     for (const line of commandsIn(real)) {
