@@ -24,6 +24,7 @@ import { MAX_READ_AGE_MS } from '../../decide/proof/evidence.ts';
 import { fitInView, leftOutOf } from '../../decide/target/left-out.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, guestsAt } from '../../model/cluster/guest-lookup.ts';
+import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy, OriginalArchive, OwnVmid } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
@@ -125,17 +126,13 @@ async function findWayBack(
     readReplacement(context, known, over, readAt),
     readMissingDisks(context, view, detail),
   ]);
-  if ('obstacle' in replacement)
-    return replacement.isUnread === true && consent !== null
-      ? {
-          ...kept(
-            over,
-            replacement.obstacle,
-            `once ${over.node} responds, run \`proxwarden failback ${name} --original-vmid\` again`,
-          ),
-          isRequired: true,
-        }
-      : kept(over, replacement.obstacle, null);
+  if ('obstacle' in replacement) {
+    if (replacement.isUnread !== true || consent === null) return kept(over, replacement.obstacle, null);
+    const fix = isNodeOnline(view, over.node)
+      ? `once ${over.node} responds, run \`proxwarden failback ${name} --original-vmid\` again`
+      : `bring ${over.node} back online`;
+    return { ...kept(over, replacement.obstacle, fix), isRequired: true };
+  }
   const isGivenUp = consent?.acceptedLosses.includes(LOST_DISKS) === true;
   return (missing === null ? isGivenUp : missing.length > 0)
     ? withoutDisks(context, replacement, { missing, isGivenUp })
