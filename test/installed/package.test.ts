@@ -31,7 +31,7 @@ describe('the installed package', () => {
     const page = join(stage.folder, 'report.html');
     await stage.run('report', '--format', 'html', '--out', page);
     const html = readFileSync(page, 'utf8');
-    assert.match(html, /<title>[\w ]+ – ProxWarden<\/title>/);
+    assert.match(html, /<title>[\w ,]+ – ProxWarden<\/title>/);
     assert.match(html, /<main>[^]*[–→·]/);
     assert.doesNotMatch(html, GARBLED);
     // `proxwarden` itself checks the printed text.
