@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import type { Message } from './message.ts';
 
-/** The digests of a part's title and lines. A retry is composed anew, so its parts may be cut elsewhere. */
+/** The digests of a part's title and lines. A retry is composed again, so its parts may be cut elsewhere. */
 export function digestsOf({ title, text }: Message): string[] {
   return [title, ...text.split('\n')].map(digestOf);
 }

@@ -27,7 +27,7 @@ const SCRIPT = `(() => {
     return old;
   };
   const renew = async () => {
-    if (!look() && document.querySelector('details[open]:not(#mend)')) return;
+    if (!look() && document.querySelector('details[open]:not(#to-fix)')) return;
     const there = location.protocol === 'file:' || (await fetch(location.href, { method: 'HEAD', cache: 'no-store' })).ok;
     if (there) location.reload();
   };

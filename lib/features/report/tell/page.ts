@@ -59,7 +59,7 @@ export function reportPage(report: Report): string {
           ${nodeList(report)}
           ${folded('outages', `${titleFor('Outages', period)} (${outages})`, outageList(report))}
           ${folded('operations', `${titleFor('Operations', period)} (${operations.length})`, timeline(operations))}
-          ${looked ? folded('mend', `To fix (${findings.length})`, findingsList(report), showsFindings) : null}
+          ${looked ? folded('to-fix', `To fix (${findings.length})`, findingsList(report), showsFindings) : null}
           ${looked ? folded('audit', 'Predictions', predictionList(report)) : null}
         </main>
         <footer>

@@ -102,7 +102,7 @@ test('the headline counts the things to fix, and their list is open unless a gue
     ...down,
     containers: report.containers.filter(({ verdict, error }) => verdict === 'healthy' && error === null),
   };
-  const isOpen = (shown: Report): boolean => /id="mend" open/.test(reportPage(shown));
+  const isOpen = (shown: Report): boolean => /id="to-fix" open/.test(reportPage(shown));
   assert.match(reportPage(up), /<h1 .*, 1 thing to fix<\/h1>/);
   assert.deepEqual([up, down, { ...up, findings: [] }].map(isOpen), [true, false, false]);
 });
