@@ -3,6 +3,7 @@
  * other end of two pipes. Files are real: inventory, state, journals and lock.
  */
 
+import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -15,7 +16,6 @@ import type { Runtime } from '../../lib/model/runtime.ts';
 import { abortReason, type Clock, type SleepSignal } from '../../lib/util/clock.ts';
 import { FailedError } from '../../lib/util/errors.ts';
 import { COMMANDS } from '../../scripts/commands.ts';
-import { countingHex } from '../support/harness/hex.ts';
 import { Points, watchFiles } from './points.ts';
 import {
   Executed,
@@ -192,10 +192,15 @@ function runtimeOf(world: World, { env, seed }: Begin): Runtime {
       (origin) => origin,
     );
   const api = to('api');
+  let draws = 0;
   return {
     clock,
     env,
-    randomHex: countingHex(seed),
+    // Operations of the same second need distinct IDs, and the same ones in each replay.
+    randomHex: (outputLength) =>
+      createHash('shake128', { outputLength })
+        .update(`${seed} ${(draws += 1)}`)
+        .digest('hex'),
     dispatcher: () => Promise.resolve(api),
     console: () => Promise.reject(new Error('only init opens a console')),
     httpDispatcher: () => Promise.resolve(to('http')),

@@ -95,7 +95,7 @@ const Begin = z.object({
   /** An operator is at the terminal. */
   person: z.boolean(),
   /** The seed of the process's random digits. */
-  seed: z.number(),
+  seed: z.string(),
   /** The point at which the process is killed; null: it survives, and reports all of its points. */
   dieAt: z.number().nullable(),
 });

@@ -71,7 +71,7 @@ class RealRun {
   }
 
   async run(dieAt: number | null): Promise<number | null> {
-    const { argv, cwd, runtime, clock, runner, asker } = this.#start;
+    const { argv, cwd, runtime, clock, asker } = this.#start;
     const env = Object.fromEntries(Object.entries(runtime.env).map(([name, value]) => [name, value ?? '']));
     const begin: Begin = {
       kind: 'begin',
@@ -80,7 +80,7 @@ class RealRun {
       cwd,
       env,
       person: asker !== undefined,
-      seed: runner.pid,
+      seed: runtime.randomHex(4),
       dieAt,
     };
     this.#toProcess.write(`${JSON.stringify(begin)}\n`);
