@@ -117,6 +117,8 @@ const stories: readonly Story[] = [
     folder: 'power-cut-in-order',
     before: [
       'cron',
+      // Otherwise the power cut loses `onboot=0`, and Proxmox VE starts the guests.
+      'wait 40s',
       'kill pve1',
       'kill pve2',
       'kill pve3',
