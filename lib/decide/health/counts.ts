@@ -164,14 +164,18 @@ function countSuccess(base: GuestState, guest: ProtectedGuest, streak: Streak, n
     downSince: isOver ? null : base.downSince,
     restartedAt: recovered ? null : base.restartedAt,
     undone: recovered ? null : base.undone,
-    // Attempts that have moved nothing must not put the next outage into the error state.
-    autoFailovers:
-      recovered && base.undone !== null
-        ? base.autoFailovers.filter((at) => at <= (base.lastFailoverAt ?? 0))
-        : base.autoFailovers,
+    autoFailovers: recovered ? withoutRolledBack(base) : base.autoFailovers,
     // The service has recovered, so there is nothing left for an operator to decide.
     error: recovered && base.error?.whileAlive === true ? null : base.error,
   };
+}
+
+/**
+ * Attempts that have moved nothing must not put the next outage into the error state. A later one may have caused this
+ * recovery, and still be backing up its copy.
+ */
+function withoutRolledBack({ autoFailovers, lastFailoverAt, undone }: GuestState): number[] {
+  return autoFailovers.filter((at) => undone === null || at <= (lastFailoverAt ?? 0) || at > undone.at);
 }
 
 function countFailure(base: GuestState, guest: ProtectedGuest, streak: Streak, now: number): GuestState {
