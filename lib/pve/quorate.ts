@@ -21,12 +21,24 @@ export async function firstQuorate(views: readonly Promise<Endpoint>[]): Promise
   });
 }
 
+/** An interrupted read fails like any other, and would be reported as a lost quorum. */
+function readViews(
+  api: Pick<PveApi, 'endpoints' | 'endpointView'>,
+  signal: AbortSignal | undefined,
+): Promise<Endpoint>[] {
+  return api.endpoints.map(async (endpoint) => {
+    const view = await api.endpointView(endpoint, { signal });
+    signal?.throwIfAborted();
+    return view;
+  });
+}
+
 /** `firstQuorate` of all endpoints. */
 export function readQuorateView(
   api: Pick<PveApi, 'endpoints' | 'endpointView'>,
   signal: AbortSignal | undefined,
 ): Promise<Endpoint | undefined> {
-  return firstQuorate(api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal })));
+  return firstQuorate(readViews(api, signal));
 }
 
 /** A step waits this long for an unknown quorum. A failover is then postponed, and keeps its place. */
@@ -55,7 +67,7 @@ export function readQuorum(
   signal: AbortSignal | undefined,
 ): Promise<Endpoint[]> {
   const read = async (): Promise<Endpoint[]> => {
-    const views = api.endpoints.map((endpoint) => api.endpointView(endpoint, { signal }));
+    const views = readViews(api, signal);
     const quorate = await firstQuorate(views);
     return quorate === undefined ? Promise.all(views) : [quorate];
   };
