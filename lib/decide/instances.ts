@@ -27,7 +27,7 @@ const OVERDUE_MS = 3 * RENEW_MS;
 export interface InstanceInput {
   readonly inventory: Pick<Inventory, 'mutual'>;
   readonly guest: Pick<ProtectedGuest, 'name' | 'cluster' | 'mode'>;
-  readonly copies: Pick<Copies, 'current' | 'superseded' | 'pending'>;
+  readonly copies: Pick<Copies, 'current' | 'superseded' | 'pending' | 'unsettled'>;
   readonly observation: Observation;
 }
 
@@ -69,7 +69,7 @@ export function claimText({ inventory, guest }: InstanceInput, { cluster, operat
 /** The cluster of the instance that is responsible for the guest; null: this one is, or there is no mutual pair. */
 export function otherInstance(input: InstanceInput): string | null {
   const { inventory, guest, copies, observation } = input;
-  const at = copies.current?.cluster ?? guest.cluster;
+  const at = copies.unsettled?.settledIn ?? copies.current?.cluster ?? guest.cluster;
   const [own, peer] = [ownMember(inventory)?.cluster, peerOf(inventory, at)?.cluster];
   if (peer === undefined) return null;
   const isVacant = at !== own && isUnreachableStandalone(observation.clusters[at]);

@@ -1,6 +1,7 @@
 /**
  * Interrupts each operation of a mutual pair right after one of its writes to the state or the API, while the other
- * instance keeps polling. CI plays a sample, SOAK=1 every point with every fault, and RUNS=50 that many.
+ * instance keeps polling. CI plays a sample, SOAK=1 every point with every fault, and RUNS=50 that many of each
+ * command. ONLY='failback.*write 43: kill' plays those whose command and fault match.
  */
 
 import assert from 'node:assert/strict';
@@ -10,7 +11,7 @@ import { numbers } from '../numbers.ts';
 import { count } from '../support/contract/count.ts';
 import { Stage } from '../support/harness/stage.ts';
 import { inWorker, serve, Workers } from '../support/harness/workers.ts';
-import { RUNS, SEED, SOAK } from '../support/switches.ts';
+import { ONLY, RUNS, SEED, SOAK } from '../support/switches.ts';
 import { draw } from './draw.ts';
 import { playMutual } from './random/play-mutual.ts';
 import { mutualWorldOf } from './random/standalone-worlds.ts';
@@ -75,7 +76,10 @@ else {
     test(`a mutual pair recovers from a fault at any point of ${cut}`, async (t) => {
       const points = z.array(z.string()).parse(JSON.parse(await workers.run(String(index))));
       const all = points.flatMap((point) => faultsFor(node).map((fault) => `at ${point}: ${fault}`));
-      const faults = !SOAK ? draw(all, Number(RUNS ?? '1'), random) : all;
+      const faults =
+        SOAK || ONLY !== undefined
+          ? all.filter((fault) => new RegExp(ONLY ?? '').test(`${cut} ${fault}`))
+          : draw(all, Number(RUNS ?? '1'), random);
       const failures = await Promise.all(
         faults.map((fault) => {
           // The command begins shortly before a poll, and the operator confirms whichever node has failed.

@@ -28,6 +28,7 @@ import { lineageClaims, type LineageClaim } from './trusted-lineage.ts';
 import {
   alteredCopyProblem,
   mismatchProblem,
+  revertedConfigProblem,
   rivalProblem,
   successorProblem,
   type Unsettled,
@@ -194,6 +195,7 @@ function withIdentities(subject: ObservedSubject, copies: Copies): Copies {
     (current === null
       ? null
       : (mismatchProblem(subject, current, superseded) ??
+        revertedConfigProblem(subject, current, superseded) ??
         altered.flatMap((old) => alteredCopyProblem(subject, current, old) ?? [])[0]));
   return {
     ...copies,

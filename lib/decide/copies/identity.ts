@@ -35,7 +35,10 @@ export interface Subject {
   readonly guest: ProtectedGuest;
   readonly observation: Pick<Observation, 'clusters'>;
   readonly record:
-    | Pick<GuestState, 'current' | 'attempts' | 'identity' | 'known' | 'configLostAt' | 'repairedEpoch'>
+    | Pick<
+        GuestState,
+        'current' | 'attempts' | 'identity' | 'known' | 'lastHealthyAt' | 'configLostAt' | 'repairedEpoch'
+      >
     | undefined;
 }
 

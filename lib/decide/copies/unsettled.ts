@@ -10,6 +10,7 @@ import type { GuestDetail, Observation } from '../../model/cluster/observation.t
 import { isDrillVmid } from '../../model/copies/drill.ts';
 import type { Copy } from '../../model/decision.ts';
 import { formatStamp } from '../../util/units.ts';
+import { unusedSinceBoot } from '../health/after-boot.ts';
 import { clustersOf, isCopyVmid, isSameVmid } from './clusters-and-vmids.ts';
 import { isHalfRestored } from './half-restored.ts';
 import {
@@ -21,7 +22,7 @@ import {
   type Subject,
 } from './identity.ts';
 import { copyName } from './names.ts';
-import { listedPlace } from './recorded-copies.ts';
+import { lineOf, listedPlace } from './recorded-copies.ts';
 import { isCutOff, isDisconnected, type Rival } from './serving.ts';
 
 export interface Unsettled {
@@ -29,7 +30,12 @@ export interface Unsettled {
   readonly text: string;
   /** The operator's next step, with its command. */
   readonly next: string;
+  /** In a mutual pair, the instance of this cluster reports and settles it; absent: that of the current copy. */
+  readonly settledIn?: string;
 }
+
+/** A power cut loses up to 32 s of writes to the configs. */
+const UNSYNCED_MS = 60_000;
 
 /** States which data each of the two copies has. The times are absolute, so that the alert is sent only once. */
 export function rivalProblem(subject: Subject, current: Copy, { copy, standing }: Rival): Unsettled {
@@ -90,6 +96,29 @@ export function mismatchProblem(
     next: canAdopt
       ? `choose one: if ${guestLabel(detail ?? current)} is ${guest.name}, run ${adoptCommand(guest, current)}; otherwise ${replace}`
       : replace,
+  };
+}
+
+/**
+ * A stand-alone node has lost power just after a restore over an old copy, and has that copy's config again. Its disks
+ * are deleted, so it cannot start. In a mutual pair, that node may never have learned of the restore.
+ */
+export function revertedConfigProblem(
+  subject: Subject & { readonly observation: Observation },
+  current: Copy,
+  [previous]: readonly Copy[],
+): Unsettled | null {
+  const { guest, observation, record } = subject;
+  if (previous === undefined || record === undefined || lineOf(subject, current) !== undefined) return null;
+  if (observation.clusters[current.cluster]?.standalone !== true) return null;
+  // Later, only an operator can have removed the line, and it is written again.
+  if ((record.lastHealthyAt ?? 0) > current.since + UNSYNCED_MS) return null;
+  const [goBack] = goBackAdvice(subject, [previous]);
+  if (goBack === undefined || unusedSinceBoot(current, record, observation) === null) return null;
+  return {
+    text: `${current.node} went down just after ${guest.name} was restored there, and has lost the new config of ${guestLabel(current)}; its disks remain`,
+    next: `${goBack}, then run \`${guestCommand(previous, 'start')}\` on ${previous.node}`,
+    settledIn: previous.cluster,
   };
 }
 
