@@ -8,6 +8,7 @@ import type { Observation, ProbeResult } from '../../model/cluster/observation.t
 import type { Copy, Gate } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import { isLoopback, isSameSubnet } from '../../util/address.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail } from '../gate.ts';
@@ -42,9 +43,22 @@ export function whyMoveIsFutile(guest: Checked, current: Copy, context: Context)
     return { cause: 'partial', probe: failed };
   const reported = detailOfCopy(context.observation, current)?.reportedIps ?? [];
   const silent = silentAddresses(guest, probes).find(({ address }) => reported.includes(address));
-  if (silent !== undefined && !isReachableOnlyElsewhere(silent.address, current, context))
+  const isFrozen = context.state.containers[guest.name]?.frozen === true;
+  if (silent !== undefined && !isFrozen && !isReachableOnlyElsewhere(silent.address, current, context))
     return { cause: 'filtered', probe: silent.probe };
   return changedAddress(guest, probes, reported);
+}
+
+/**
+ * The value of `frozen` after these results. Once the listen backlog of a frozen server is full, its kernel drops
+ * connections as a firewall does. Only the connections before that tell the two apart.
+ */
+export function frozenAfter(
+  { frozen }: Pick<GuestState, 'frozen'>,
+  probes: readonly ProbeResult[],
+): GuestState['frozen'] {
+  if (probes.some(({ ok, answered, latencyMs }) => !ok && answered && latencyMs === null)) return true;
+  return probes.length > 0 && probes.every(({ ok }) => ok) ? undefined : frozen;
 }
 
 function servicePort(check: ProbeSpec): number | null {

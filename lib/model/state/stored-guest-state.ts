@@ -60,6 +60,8 @@ export const StoredGuestState = z.object({
   denied: z.array(z.string()).optional(),
   /** By label: the address at which a check by name has last passed. */
   passedAt: z.record(z.string(), z.string()).optional(),
+  /** Since all checks last passed, one has got a connection, but no response. */
+  frozen: z.literal(true).optional(),
   recheck: Recheck.optional(),
   activity: Activity.optional(),
   /** When the outage began, including inconclusive runs; null: the service responds, or is meant to be down. */

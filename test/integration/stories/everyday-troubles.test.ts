@@ -60,6 +60,34 @@ for (const restart of [1, 0])
       `expect 1 ${STOPS}`,
     ]));
 
+for (const [restart, free, flags] of [
+  [1, 2, ''],
+  [1, 0, ''],
+  [1, 0, SERVICE],
+  [0, 1, ''],
+] as const)
+  test(`a frozen guest whose backlog is full after ${free} connections is moved, with restart: ${restart} and cron${flags}`, () =>
+    playHome({ ...AUTOMATIC, failover: `auto: true, restart: ${restart}` }, [
+      'cron 2',
+      'web responds never on pve1',
+      `web accepts ${free} more connections`,
+      `cron 14${flags}`,
+      'expect running web on pve2',
+    ]));
+
+test('a full backlog of an earlier outage does not explain a firewall', () =>
+  playHome(AUTOMATIC, [
+    'cron 2',
+    'web responds never',
+    'cron',
+    'web responds as usual',
+    'cron 2',
+    'at 10.0.0.101:80 nothing',
+    'cron 10',
+    'expect decision of web is blocked answers',
+    `expect 0 ${RESTORES}`,
+  ]));
+
 test('short slow periods are not counted as outages', () =>
   playHome(AUTOMATIC, [
     'cron 2',

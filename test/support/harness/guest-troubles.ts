@@ -13,6 +13,10 @@ export function setResponse({ network }: Stage, name = '', how = '', node = ''):
     network.responses?.set(name, { afterMs: time === undefined ? Infinity : parseDuration(time), node: on });
 }
 
+export function limitBacklog({ network: { responses } }: Stage, name = '', free = ''): void {
+  responses?.set(name, { ...responses.get(name), backlog: { free: Number(free) } });
+}
+
 const faults = new WeakMap<Stage, { verb: string; vmid: number; node: string; error: string }[]>();
 
 /** The copies of a guest have the same last digits. */

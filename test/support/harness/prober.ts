@@ -20,6 +20,8 @@ export interface Response {
   readonly afterMs?: number;
   readonly status?: number;
   readonly node?: string | undefined;
+  /** The connections that the kernel still accepts for a frozen server, and how often the guest had started by then. */
+  readonly backlog?: { free: number; starts?: number };
 }
 
 /** The network as the runner sees it, apart from the lab. */
@@ -41,6 +43,7 @@ export interface Network extends Topology {
 }
 
 const LATENCY_MS = 3;
+const BACKLOG = 5;
 /** The pause between two attempts, as in lib/observe/checks/probe.ts. */
 const PAUSE_MS = 200;
 
@@ -63,7 +66,7 @@ export async function probeLab(
 
 async function probeAddress(spec: ProbeSpec, world: Parameters<typeof probeLab>[1]): Promise<ProbeResult> {
   const met = meet(spec, world.labs, world.network, world.from ?? null);
-  const { afterMs = 0, status } = met === 'ok' ? responseTo(spec, world.labs, world.network) : {};
+  const { afterMs = 0, status, backlog } = met === 'ok' ? responseTo(spec, world.labs, world.network) : {};
   const answer = afterMs >= spec.timeoutMs ? 'frozen' : met;
   if (answer === 'nothing') {
     // A connection fails after a while with "no route"; a name server's or a ping's silence lasts until the timeout.
@@ -83,7 +86,8 @@ async function probeAddress(spec: ProbeSpec, world: Parameters<typeof probeLab>[
   if (answer === 'frozen') {
     await world.clock.sleep(spec.timeoutMs * spec.attempts, world.signal);
     const reason = `no response within ${formatDuration(spec.timeoutMs)}`;
-    return { probe: spec.label, ok: false, answered: true, latencyMs: null, reason, attempts: spec.attempts };
+    const answered = backlog === undefined || isAccepted(backlog, world.labs);
+    return { probe: spec.label, ok: false, answered, latencyMs: null, reason, attempts: spec.attempts };
   }
   await world.clock.sleep(afterMs + (world.network.latencyMs?.(spec) ?? LATENCY_MS), world.signal);
   const ok = answer === 'ok';
@@ -128,6 +132,17 @@ async function probeAddress(spec: ProbeSpec, world: Parameters<typeof probeLab>[
     reason: ok ? `responded in ${formatDuration(afterMs + LATENCY_MS)}` : 'connection refused',
     attempts: ok ? 1 : spec.attempts,
   };
+}
+
+/** A full listen backlog drops connections as a firewall does, until the guest starts again. */
+function isAccepted(backlog: NonNullable<Response['backlog']>, labs: readonly LabControl[]): boolean {
+  const starts = labs
+    .flatMap(({ events }) => events)
+    .filter(({ text }) => text.includes(' started by ')).length;
+  if (starts > (backlog.starts ?? starts)) backlog.free = BACKLOG;
+  backlog.starts = starts;
+  backlog.free -= 1;
+  return backlog.free >= 0;
 }
 
 /** The kernel responds to a ping and accepts a connection, however the service does. */

@@ -27,7 +27,7 @@ import {
 } from './cluster-steps.ts';
 import { expectArchives, expectPartialFile, setCopyLink } from './copy-steps.ts';
 import { expectation } from './expect.ts';
-import { failTasks, fillRootDisk, setResponse, takeSnapshot } from './guest-troubles.ts';
+import { failTasks, fillRootDisk, limitBacklog, setResponse, takeSnapshot } from './guest-troubles.ts';
 import { withBlocks } from './inventory.ts';
 import { LINK_SENTENCES } from './link-steps.ts';
 import { migrate, migrationOf } from './migration.ts';
@@ -115,6 +115,7 @@ const sentences: readonly Sentence[] = [
     act: setResponse,
     shown: true,
   },
+  { pattern: /^(\S+) accepts (\d+) more connections$/, act: limitBacklog, shown: true },
   {
     pattern: /^each (start|restore|dump) of (\d+)(?: on (\S+))? fails with (.+)$/,
     act: failTasks,

@@ -1,6 +1,7 @@
 /** Verifies that the copy serves clients, by checking it from outside as they would reach it. */
 
 import { dependsOn } from '../../../decide/dependencies.ts';
+import { frozenAfter } from '../../../decide/health/futile-move.ts';
 import { atLastAddresses } from '../../../decide/health/last-addresses.ts';
 import { anyServiceResponse } from '../../../decide/health/responses.ts';
 import { mayBeSlow, PATIENCE_MS } from '../../../decide/health/slow.ts';
@@ -111,6 +112,7 @@ function copyChecker(
   let hasWaitedFor: number | null = null;
   return async (until) => {
     const { probes, checked } = await probeCopy(context, copy);
+    await recordFreeze(context, probes);
     if (!mayBeSlow(guest, probes) || runtime.clock.now() < until - PATIENCE_MS || hasWaitedFor === until)
       return probes;
     hasWaitedFor = until;
@@ -118,6 +120,18 @@ function copyChecker(
     // A query to a copy that was still starting is never answered.
     return probesPass(guest, patient) ? patient : (await probeCopy(context, copy)).probes;
   };
+}
+
+/** A start empties the listen backlog, which may be full again before the next poll. */
+async function recordFreeze(
+  { guest, state }: OperationContext,
+  probes: readonly ProbeResult[],
+): Promise<void> {
+  if (frozenAfter({}, probes) !== true || state.read().containers[guest.name]?.frozen === true) return;
+  await state.update(({ containers }) => {
+    const record = containers[guest.name];
+    if (record !== undefined) record.frozen = true;
+  });
 }
 
 /** The copy may be the name server itself, so a failed lookup must not excuse it. `checked`: with the checks that ran. */
