@@ -151,7 +151,7 @@ export function proofGate(
   const unproven = (gate: typeof waitGate, detail: string, remedy: AdvicePart): Gate =>
     withRemedy(
       {
-        ...gate('proof', `${insufficientProofText(proof, other, guest)}; ${detail}`, null),
+        ...gate('proof', withCauseOnce(insufficientProofText(proof, other, guest), detail), null),
         [INTERNAL]: { unproven: { copy: other, summary: proofSummary(proof, other, guest.cluster) } },
       },
       remedy,
@@ -177,6 +177,12 @@ export function proofGate(
   }
   if (confirmed === null || !isProofSufficient(prove(confirmed), guest.failover)) return gate;
   return awaitingConfirmation(gate, input, other);
+}
+
+/** What spoils a proof often forbids the fence too. */
+function withCauseOnce(proof: string, detail: string): string {
+  const [cause = detail] = detail.split(', so ');
+  return proof.endsWith(cause) ? `${proof}${detail.slice(cause.length)}` : `${proof}; ${detail}`;
 }
 
 /** Advice for a guest that no node can take, based on why the nodes were rejected. */
