@@ -130,6 +130,8 @@ export const FAILOVERS: readonly Story[] = [
       'cron 2',
     ],
     cut: 'cron',
+    // The query of a killed process may stay open at the witness for three minutes, and no other is sent meanwhile.
+    afterwards: ['cron 3'],
     inventory: (yaml) => yaml,
     meanwhile: [['mend pve1', 'wait 40s'], ['kill pve2', 'wait 40s'], ['wait 3h'], ['wipe state']],
   },

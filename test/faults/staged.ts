@@ -154,10 +154,17 @@ export async function assertWell(stage: Stage, step: (text: string) => Promise<v
 
 /** Asserts that no task was requested twice, and that no hook of a finished step ran again. */
 function assertOnce(stage: Stage, { story, whole, again }: Omit<CutShort, 'begun'>): void {
-  for (const [task, count] of Object.entries(tasksOf(stage))) {
+  const tasks = tasksOf(stage);
+  for (const [task, count] of Object.entries(tasks)) {
     // An interrupted command is rolled back, and an unstarted copy may be deleted.
     const most = Math.max(whole.tasks[task] ?? 0, story.maybe === true || task.startsWith('DELETE ') ? 1 : 0);
-    assert.ok(count <= most, `requested too often: ${task}`);
+    // The standby of an interrupted refresh is deleted, and then restored again.
+    const [, path, standby] = /^POST (\S+) vmid=(999\d{6}) /.exec(task) ?? [];
+    const deletions = tasks[`DELETE ${path}/${standby} 200`] ?? 0;
+    assert.ok(
+      count <= most + (story.cut.includes('standby refresh') ? deletions : 0),
+      `requested too often: ${task}`,
+    );
   }
   const times = new Map<string, number>();
   for (const hook of stage.hooksRun) times.set(hook, (times.get(hook) ?? 0) + 1);
