@@ -10,7 +10,6 @@ import type { GuestDetail, Observation } from '../../model/cluster/observation.t
 import { isDrillVmid } from '../../model/copies/drill.ts';
 import type { Copy } from '../../model/decision.ts';
 import { formatStamp } from '../../util/units.ts';
-import { unusedSinceBoot } from '../health/after-boot.ts';
 import { clustersOf, isCopyVmid, isSameVmid } from './clusters-and-vmids.ts';
 import { isHalfRestored } from './half-restored.ts';
 import {
@@ -104,17 +103,20 @@ export function mismatchProblem(
  * are deleted, so it cannot start. In a mutual pair, that node may never have learned of the restore.
  */
 export function revertedConfigProblem(
-  subject: Subject & { readonly observation: Observation },
+  subject: Subject,
   current: Copy,
   [previous]: readonly Copy[],
 ): Unsettled | null {
   const { guest, observation, record } = subject;
   if (previous === undefined || record === undefined || lineOf(subject, current) !== undefined) return null;
-  if (observation.clusters[current.cluster]?.standalone !== true) return null;
+  const view = observation.clusters[current.cluster];
+  if (view?.standalone !== true || detailOfCopy(observation, current)?.status !== 'stopped') return null;
+  const bootedAt = view.at - (view.nodes[0]?.uptimeSeconds ?? Infinity) * 1000;
+  if (bootedAt < current.since) return null;
   // Later, only an operator can have removed the line, and it is written again.
   if ((record.lastHealthyAt ?? 0) > current.since + UNSYNCED_MS) return null;
   const [goBack] = goBackAdvice(subject, [previous]);
-  if (goBack === undefined || unusedSinceBoot(current, record, observation) === null) return null;
+  if (goBack === undefined) return null;
   return {
     text: `${current.node} went down just after ${guest.name} was restored there, and has lost the new config of ${guestLabel(current)}; its disks remain`,
     next: `${goBack}, then run \`${guestCommand(previous, 'start')}\` on ${previous.node}`,
