@@ -7,7 +7,7 @@ import { updateActivity } from '../../decide/health/activity.ts';
 import { isAlreadyCounted } from '../../decide/health/check-intervals.ts';
 import { updateCounts } from '../../decide/health/counts.ts';
 import { externalFailure } from '../../decide/health/external-failure.ts';
-import { frozenAfter } from '../../decide/health/futile-move.ts';
+import { isFrozen } from '../../decide/health/futile-move.ts';
 import { failureKind } from '../../decide/health/grace.ts';
 import { addressesPassedAt } from '../../decide/health/last-addresses.ts';
 import { updateOutages } from '../../decide/health/outages.ts';
@@ -65,7 +65,7 @@ export function refreshedRecord(
   const probes = observation.probes[guest.name] ?? [];
   record.passed = passedChecks(guest, record, probes);
   record.denied = deniedChecks(record, probes);
-  record.frozen = frozenAfter(record, probes);
+  record.frozen = assessment.verdict.kind === 'healthy' ? undefined : probes.some(isFrozen) || record.frozen;
   record.passedAt = addressesPassedAt(record, probes);
   return record;
 }

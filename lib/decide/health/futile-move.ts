@@ -8,7 +8,6 @@ import type { Observation, ProbeResult } from '../../model/cluster/observation.t
 import type { Copy, Gate } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
-import type { GuestState } from '../../model/state/state.ts';
 import { isLoopback, isSameSubnet } from '../../util/address.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail } from '../gate.ts';
@@ -43,22 +42,18 @@ export function whyMoveIsFutile(guest: Checked, current: Copy, context: Context)
     return { cause: 'partial', probe: failed };
   const reported = detailOfCopy(context.observation, current)?.reportedIps ?? [];
   const silent = silentAddresses(guest, probes).find(({ address }) => reported.includes(address));
-  const isFrozen = context.state.containers[guest.name]?.frozen === true;
-  if (silent !== undefined && !isFrozen && !isReachableOnlyElsewhere(silent.address, current, context))
+  const wasFrozen = context.state.containers[guest.name]?.frozen === true;
+  if (silent !== undefined && !wasFrozen && !isReachableOnlyElsewhere(silent.address, current, context))
     return { cause: 'filtered', probe: silent.probe };
   return changedAddress(guest, probes, reported);
 }
 
 /**
- * The value of `frozen` after these results. Once the listen backlog of a frozen server is full, its kernel drops
- * connections as a firewall does. Only the connections before that tell the two apart.
+ * Whether a check has got a connection, but no response. Only that tells a frozen server from a firewall, because its
+ * kernel drops connections too once the listen backlog is full.
  */
-export function frozenAfter(
-  { frozen }: Pick<GuestState, 'frozen'>,
-  probes: readonly ProbeResult[],
-): GuestState['frozen'] {
-  if (probes.some(({ ok, answered, latencyMs }) => !ok && answered && latencyMs === null)) return true;
-  return probes.length > 0 && probes.every(({ ok }) => ok) ? undefined : frozen;
+export function isFrozen({ ok, answered, latencyMs }: ProbeResult): boolean {
+  return !ok && answered && latencyMs === null;
 }
 
 function servicePort(check: ProbeSpec): number | null {

@@ -60,7 +60,7 @@ export const StoredGuestState = z.object({
   denied: z.array(z.string()).optional(),
   /** By label: the address at which a check by name has last passed. */
   passedAt: z.record(z.string(), z.string()).optional(),
-  /** Since all checks last passed, one has got a connection, but no response. */
+  /** Since the guest was last healthy, a check has got a connection, but no response. */
   frozen: z.literal(true).optional(),
   recheck: Recheck.optional(),
   activity: Activity.optional(),

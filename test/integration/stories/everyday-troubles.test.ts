@@ -75,18 +75,19 @@ for (const [restart, free, flags] of [
       'expect running web on pve2',
     ]));
 
-test('a full backlog of an earlier outage does not explain a firewall', () =>
-  playHome(AUTOMATIC, [
-    'cron 2',
-    'web responds never',
-    'cron',
-    'web responds as usual',
-    'cron 2',
-    'at 10.0.0.101:80 nothing',
-    'cron 10',
-    'expect decision of web is blocked answers',
-    `expect 0 ${RESTORES}`,
-  ]));
+for (const how of ['as usual', 'in 6s'])
+  test(`a firewall is not taken for a full backlog after the guest has responded ${how}`, () =>
+    playHome(AUTOMATIC, [
+      'cron 2',
+      'web responds never',
+      'cron',
+      `web responds ${how}`,
+      'cron 3',
+      'at 10.0.0.101:80 nothing',
+      'cron 12',
+      'expect decision of web is blocked answers',
+      `expect 0 ${RESTORES}`,
+    ]));
 
 test('short slow periods are not counted as outages', () =>
   playHome(AUTOMATIC, [

@@ -1,7 +1,7 @@
 /** Verifies that the copy serves clients, by checking it from outside as they would reach it. */
 
 import { dependsOn } from '../../../decide/dependencies.ts';
-import { frozenAfter } from '../../../decide/health/futile-move.ts';
+import { isFrozen } from '../../../decide/health/futile-move.ts';
 import { atLastAddresses } from '../../../decide/health/last-addresses.ts';
 import { anyServiceResponse } from '../../../decide/health/responses.ts';
 import { mayBeSlow, PATIENCE_MS } from '../../../decide/health/slow.ts';
@@ -127,7 +127,7 @@ async function recordFreeze(
   { guest, state }: OperationContext,
   probes: readonly ProbeResult[],
 ): Promise<void> {
-  if (frozenAfter({}, probes) !== true || state.read().containers[guest.name]?.frozen === true) return;
+  if (!probes.some(isFrozen) || state.read().containers[guest.name]?.frozen === true) return;
   await state.update(({ containers }) => {
     const record = containers[guest.name];
     if (record !== undefined) record.frozen = true;
