@@ -8,9 +8,16 @@ import { storageOf } from '../../model/cluster/volid.ts';
 import type { Copy } from '../../model/decision.ts';
 import { formatSize } from '../../util/units.ts';
 
-/** ext4 reserves 5% for root, which Proxmox VE counts as free. Most services cannot write there. */
-const FULL_SHARE = { ext4: 0.945, zfs: 0.99 } as const;
+const ZFS_FULL_SHARE = 0.99;
 const GIB = 1024 ** 3;
+
+/**
+ * ext4 reserves a good 5% for root, and 2% or 16 MiB for itself. Proxmox VE counts both as free, but most services
+ * cannot write there.
+ */
+function ext4Capacity(size: number): number {
+  return size * 0.944 - Math.min(size * 0.02, GIB / 64);
+}
 
 export interface FullDisk {
   readonly copy: Copy;
@@ -23,12 +30,12 @@ export function fullDiskOf(observation: Observation, copy: Copy | null): FullDis
   const view = observation.clusters[copy?.cluster ?? ''];
   if (copy === null || view === undefined || !apiResponds(view, copy.node)) return null;
   const { diskUsed: used, diskSize: size = 0 } = listedAt(view, copy) ?? {};
-  if (used == null || size === 0 || used < size * FULL_SHARE.ext4) return null;
+  if (used == null || size === 0 || used < ext4Capacity(size)) return null;
   const root = detailOfCopy(observation, copy)?.config.mounts.find(({ key }) => key === 'rootfs');
   const isZfs = view.storages.some(
     ({ storage, type }) => storage === storageOf(root?.source ?? '') && type === 'zfspool',
   );
-  return isZfs && used < size * FULL_SHARE.zfs ? null : { copy, used, size };
+  return isZfs && used < size * ZFS_FULL_SHARE ? null : { copy, used, size };
 }
 
 export function fullDiskText({ copy, used, size }: FullDisk): string {

@@ -5,6 +5,7 @@
 
 import { BACKUP_SNAPSHOT } from '../../model/cluster/backup-lock.ts';
 import { guestCommand } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Gate } from '../../model/decision.ts';
 import { formatMoment, HOUR_MS, MINUTE_MS } from '../../util/units.ts';
@@ -55,6 +56,9 @@ export function snapshotGate({
   now,
 }: GuestCase): Gate | null {
   if (current === null) return null;
+  // Only the node's own report counts, because the cluster's list lags behind while a rollback starts the guest.
+  const detail = detailOfCopy(observation, current);
+  if (detail?.status === 'stopped' && detail.starting === undefined) return null;
   const all =
     observation.clusters[current.cluster]?.snapshots?.filter(({ vmid }) => vmid === current.vmid) ?? [];
   const failures = [

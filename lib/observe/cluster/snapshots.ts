@@ -1,8 +1,7 @@
-/** Reads the snapshots of running guests that are about to be moved for a failure of their service. Read-only. */
+/** Reads the snapshots of guests that are about to be moved for a failure of their service. Read-only. */
 
 import type { Assessment } from '../../decide/decision-input.ts';
 import { outageFailoverReason } from '../../decide/health/outages.ts';
-import { listedAt } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Reading } from '../../model/cluster/reading.ts';
@@ -14,7 +13,12 @@ export async function readSnapshots(
   view: ClusterView,
   assessments: readonly Assessment[],
   { containers }: Pick<State, 'containers'>,
-  { api, signal }: ViewDeps,
+  {
+    api,
+    signal,
+  }: Pick<ViewDeps, 'signal'> & {
+    readonly api: { readonly inspect: Pick<ViewDeps['api']['inspect'], 'snapshots'> };
+  },
 ): Promise<Reading> {
   const reads = assessments.map(async ({ guest, verdict, copies: { current } }) => {
     const record = containers[guest.name];
@@ -24,7 +28,7 @@ export async function readSnapshots(
       verdict.kind === 'unhealthy'
         ? record.failures + 1 >= guest.failureThreshold
         : outageFailoverReason(record) !== null;
-    if (!mayMove || listedAt(view, current)?.status !== 'running') return [];
+    if (!mayMove) return [];
     // A list that cannot be read must not keep a failed service down.
     const read = api.inspect.snapshots(current.node, current, { signal, timeoutMs: NODE_DEADLINE_MS });
     const all = (await orUnknown(read, signal)) ?? [];
