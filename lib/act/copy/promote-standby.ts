@@ -66,6 +66,8 @@ export async function promoteStandby(
     );
   op.data.onboot ??= await originalHadOnboot(context, api, copy);
   markRestored(op);
+  operations.save(op);
+  context.slotSignal.over();
   return `using the standby ${guestLabel(copy)} on ${copy.node}, restored from ${op.data.volid ?? '?'}`;
 }
 

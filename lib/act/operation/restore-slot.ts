@@ -9,6 +9,7 @@ import {
   whyPreparationWaits,
   preparesAhead,
   whyRestoreWaits,
+  whyStandbyWaits,
   pendingCopyOf,
 } from '../../decide/target/restore-slots.ts';
 import { lastProgressAt } from '../../decide/times/last-progress.ts';
@@ -44,7 +45,7 @@ export class QueuedError extends LockedError {}
 
 /**
  * Whether a failover is prepared while others restore, and acquires its slot just before its own restore. A failover
- * that starts a standby needs no slot.
+ * that starts a standby needs no restore slot.
  */
 export function acquiresSlotLater(action: FailoverAction, { restores } = plannedSource(action)): boolean {
   return restores && waitsForOthers(action) && action.takes !== undefined && preparesAhead(action);
@@ -62,7 +63,8 @@ export function whyQueued(
   running: readonly Operation[],
 ): string | null {
   const { target, from, takes } = action;
-  if (!waitsForOthers(action) || takes === undefined || !plannedSource(action).restores) return null;
+  if (!waitsForOthers(action) || takes === undefined) return null;
+  if (!plannedSource(action).restores) return whyStandbyWaits(running, target);
   const others = running.map(pendingCopyOf).filter((copy) => copy !== null);
   const mayBegin = preparesAhead(action) ? whyPreparationWaits : whyRestoreWaits;
   return mayBegin(inventory.limits, others, target, `${from.cluster}/${takes.backups}`);

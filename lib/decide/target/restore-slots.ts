@@ -107,6 +107,21 @@ export function whyPreparationWaits(
   );
 }
 
+/** Each proof reads the whole cluster. A node's three API workers would not answer many more within their deadlines. */
+const STANDBYS_AT_ONCE = 6;
+
+/** Why a failover that starts a standby may not begin yet; null: it may. */
+export function whyStandbyWaits(running: readonly JournalPart[], { cluster }: Target): string | null {
+  const { length } = running.filter(
+    (op) =>
+      op.action?.target.cluster === cluster &&
+      !currentSource(op, op.action).restores &&
+      !hasCopy(op) &&
+      !hasBegunRollback(op),
+  );
+  return length < STANDBYS_AT_ONCE ? null : `${length} other standbys are being prepared`;
+}
+
 function whySlotsFull(
   limits: RestoreLimits,
   those: readonly PendingCopy[],
