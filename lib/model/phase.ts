@@ -139,6 +139,11 @@ export function hasRequestedStart(op: Operation): boolean {
   return hasTakenOver(op) || op.data.live !== null || stepsAt(op, 'start').some(({ task }) => task !== null);
 }
 
+/** The guests whose copies these operations may have started. */
+export function startingGuests(operations: readonly Operation[]): Set<string> {
+  return new Set(operations.filter(hasRequestedStart).map(({ container }) => container));
+}
+
 /**
  * Whether an operation is too far for a pause or maintenance to cancel it. During `preparing` a rollback costs nothing.
  * Afterwards (a node powered off, a source stopped, a restore begun) a half-done operation would be worse than either

@@ -44,22 +44,6 @@ export function readQuorateView(
 /** A step waits this long for an unknown quorum. A failover is then postponed, and keeps its place. */
 const UNKNOWN_QUORUM_MS = 60_000;
 
-/** Repeats `read` while the quorum is unknown, and returns its last result. */
-export function untilQuorumIsKnown<T>(
-  clock: Clock,
-  signal: AbortSignal | undefined,
-  read: () => Promise<T>,
-  isUnknown: (result: T) => boolean,
-): Promise<T> {
-  return pollUntil(clock, signal, {
-    what: 'a node to report whether it has quorum',
-    everyMs: 1_000,
-    limitMs: UNKNOWN_QUORUM_MS,
-    read,
-    isDone: (result) => !isUnknown(result),
-  });
-}
-
 /** The first quorate view alone, or else the views of all endpoints. It repeats the reads while the quorum is unknown. */
 export function readQuorum(
   api: Pick<PveApi, 'endpoints' | 'endpointView'>,
@@ -71,5 +55,11 @@ export function readQuorum(
     const quorate = await firstQuorate(views);
     return quorate === undefined ? Promise.all(views) : [quorate];
   };
-  return untilQuorumIsKnown(clock, signal, read, (views) => unknownQuorumAt(views) !== undefined);
+  return pollUntil(clock, signal, {
+    what: 'a node to report whether it has quorum',
+    everyMs: 1_000,
+    limitMs: UNKNOWN_QUORUM_MS,
+    read,
+    isDone: (views) => unknownQuorumAt(views) === undefined,
+  });
 }

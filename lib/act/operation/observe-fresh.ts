@@ -8,15 +8,21 @@ import {
   recordReachability,
 } from '../../decide/nodes/unreachable-since.ts';
 import { wrongPlugAlarm, recordWrongPlugs } from '../../decide/nodes/wrong-plug.ts';
+import { hasTransientDoubt } from '../../decide/proof/transient-doubt.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
 import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { startingGuests } from '../../model/phase.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import type { ObserveInput } from '../../observe/input.ts';
 import { observe } from '../../observe/observe.ts';
-import { untilQuorumIsKnown } from '../../pve/quorate.ts';
+import { pollUntil } from '../../util/poll.ts';
 import type { ActContext } from './context.ts';
 import { withExtension } from './extend-confirmation.ts';
+
+/** A suspicion of the wrong plug is decided within this time. */
+const INCONCLUSIVE_MS = 60_000;
 
 type Options = Partial<
   Pick<
@@ -41,18 +47,35 @@ export function observeGuestFresh(
   return observeGuestsFresh(context, [guest], options);
 }
 
-/** Like `observeGuestFresh`, for several guests at once. An unknown quorum would refuse everything, so it is read again. */
+/** Like `observeGuestFresh`, for several guests at once. Reads that would only cause a needless refusal are repeated. */
 export function observeGuestsFresh(
   context: ActContext,
   guests: readonly ProtectedGuest[],
   options?: Options,
 ): Promise<Observation> {
-  return untilQuorumIsKnown(
-    context.runtime.clock,
-    context.signal,
-    () => observeOnce(context, guests, options),
-    ({ clusters }) =>
-      Object.values(clusters).some(({ endpoints }) => unknownQuorumAt(endpoints) !== undefined),
+  return pollUntil(context.runtime.clock, context.signal, {
+    what: 'the nodes to respond in time',
+    everyMs: 1_000,
+    limitMs: INCONCLUSIVE_MS,
+    read: () => observeOnce(context, guests, options),
+    isDone: (seen) => !isInconclusive(context, guests, seen),
+  });
+}
+
+function isInconclusive(
+  { inventory, operations, state: store }: ActContext,
+  guests: readonly ProtectedGuest[],
+  observation: Observation,
+): boolean {
+  if (Object.values(observation.clusters).some(({ endpoints }) => unknownQuorumAt(endpoints) !== undefined))
+    return true;
+  const state = store.read();
+  const currents = guests.flatMap(({ name }) => state.containers[name]?.current ?? []);
+  const sources = new Map(currents.map((current) => [nodeKey(current), current]));
+  const starting = startingGuests(operations.running());
+  for (const { name } of guests) starting.delete(name);
+  return [...sources.values()].some((source) =>
+    hasTransientDoubt(source, { inventory, observation, state }, starting),
   );
 }
 

@@ -11,7 +11,7 @@ import { failOverIfFailed } from '../../decide/remedies/lost-node.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { hasRequestedStart } from '../../model/phase.ts';
+import { startingGuests } from '../../model/phase.ts';
 import { advice, type AdvicePart } from '../../model/remedy.ts';
 import { isInconclusiveRead } from '../../pve/http/failure.ts';
 import { BlockedError } from '../../util/errors.ts';
@@ -114,9 +114,7 @@ export class ReadWatch<Context extends ActContext> {
 
   #findResponse(describe: typeof responseFrom, node: Target): string | null {
     const { inventory, state, operations } = this.context;
-    const started = new Set(
-      operations.running().flatMap((op) => (hasRequestedStart(op) ? [op.container] : [])),
-    );
+    const started = startingGuests(operations.running());
     const responses = this.#observations.map((observation) =>
       describe(node, { inventory, observation, state: state.read() }, started),
     );

@@ -59,6 +59,11 @@ export function wrongPlugAlarm(state: FenceHistory, view: ClusterView): string |
   return found === undefined ? null : collateralText(found);
 }
 
+/** Whether a node has missed a read since a fence, and the cluster has yet to show whether it is only slow. */
+export function isWrongPlugUndecided(state: FenceHistory, view: ClusterView): boolean {
+  return collateralLosses(state, view, isApiUnresponsive).length > 0;
+}
+
 /** The other nodes (`cluster/node`) that an operator must confirm as off before this node's confirmation counts. */
 export function nodesToConfirmTogether(
   state: Pick<State, 'suspectFences'>,

@@ -113,6 +113,7 @@ const WAITS: Readonly<Record<string, Listed>> = {
     'programs/ntfy.test.ts',
   ),
   'lib/features/phone/tell/round-trip.ts': poll('two minutes', 'integration/phone/buttons.test.ts'),
+  'lib/act/operation/observe-fresh.ts': poll('a minute', 'integration/stories/busy-survivors.test.ts'),
   'lib/act/operation/read-watch.ts': poll('30 minutes', SCENARIOS),
   'lib/act/copy/start/wait-for-evidence.ts': poll(
     'none while it is proven that no other copy runs; each run resumes',
