@@ -96,7 +96,9 @@ async function claim(
         s.fenced[other]?.at !== fencedBefore[other]?.at ||
         currentAttemptOwner(s.fenced[other], '', now) !== null,
     );
-    ours = !isWitnessAtRisk && currentAttemptOwner(last, guest.name, now) === null;
+    // Another failover may have begun and ended its attempt during our reads.
+    const isUnchanged = last?.at === fencedBefore[place]?.at;
+    ours = !isWitnessAtRisk && isUnchanged && currentAttemptOwner(last, guest.name, now) === null;
     if (!ours) return;
     // Each guest of the node may try; together they count as one attempt.
     const again = last !== undefined && (s.lastSeenOnline[place] ?? 0) <= last.at ? (last.failed ?? 0) : 0;
