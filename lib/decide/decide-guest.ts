@@ -41,7 +41,7 @@ import { afterOlderCopyStop, recoveryGate, withOlderCopyStop } from './outdated-
 import { decideWithReusableCopy } from './reuse-copy.ts';
 import { fenceMaintenanceGate } from './suspensions.ts';
 import { existingReservations } from './target/reservations.ts';
-import { whyPreparationWaits, preparesAhead, whyRestoreWaits } from './target/restore-slots.ts';
+import { whyFailoverWaits } from './target/restore-slots.ts';
 import { unknownShutdownGate } from './unread-tasks.ts';
 
 export function decideGuest(guestCase: GuestCase): Decision {
@@ -315,12 +315,10 @@ function restoreQueueGate(
   { guest, inventory, pendingCopies, request, target }: GuestCase,
   action: FailoverAction,
 ): Gate | null {
-  // A failover that restores nothing needs no place in the queue.
-  if (request !== undefined || target !== undefined || !plannedSource(action).restores) return null;
+  if (request !== undefined || target !== undefined) return null;
   const { cluster, backup } = guest;
   const storage = storageInCluster(guest, cluster, action.takes?.backups ?? backup.storage);
-  const mayBegin = preparesAhead(action) ? whyPreparationWaits : whyRestoreWaits;
-  const why = mayBegin(inventory.limits, pendingCopies, action.target, `${cluster}/${storage}`);
+  const why = whyFailoverWaits(inventory.limits, pendingCopies, action, `${cluster}/${storage}`);
   return why === null ? null : fail('turn', why, 'wait for the next run');
 }
 

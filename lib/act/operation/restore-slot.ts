@@ -6,10 +6,9 @@
 import * as z from 'zod';
 import { suspensionGate } from '../../decide/suspensions.ts';
 import {
-  whyPreparationWaits,
+  whyFailoverWaits,
   preparesAhead,
   whyRestoreWaits,
-  whyStandbyWaits,
   pendingCopyOf,
 } from '../../decide/target/restore-slots.ts';
 import { lastProgressAt } from '../../decide/times/last-progress.ts';
@@ -62,12 +61,10 @@ export function whyQueued(
   action: FailoverAction,
   running: readonly Operation[],
 ): string | null {
-  const { target, from, takes } = action;
+  const { from, takes } = action;
   if (!waitsForOthers(action) || takes === undefined) return null;
-  if (!plannedSource(action).restores) return whyStandbyWaits(running, target);
   const others = running.map(pendingCopyOf).filter((copy) => copy !== null);
-  const mayBegin = preparesAhead(action) ? whyPreparationWaits : whyRestoreWaits;
-  return mayBegin(inventory.limits, others, target, `${from.cluster}/${takes.backups}`);
+  return whyFailoverWaits(inventory.limits, others, action, `${from.cluster}/${takes.backups}`);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Counts how operations in progress, in this or other processes, use nodes and storages. Pure. */
 
-import { currentSource } from '../../model/copies/copy-source.ts';
+import { currentSource, plannedSource } from '../../model/copies/copy-source.ts';
 import type { PendingCopy } from '../../model/copies/pending-copy.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { Limits, Target } from '../../model/inventory/inventory.ts';
@@ -20,13 +20,16 @@ export function pendingCopyOf(op: JournalPart): PendingCopy | null {
   const { id, container, kind, status, action, data } = op;
   const target = data.target ?? action?.target ?? null;
   if (status !== 'running' || target === null || (kind !== 'failover' && kind !== 'restore')) return null;
+  const isPending = !hasCopy(op) && !hasBegunRollback(op);
+  const { restores } = currentSource(op, action ?? {});
   return {
     operation: id,
     container,
     target,
     // A second attempt reports its own vmid, not that of the first.
     vmid: data.vmid ?? data.live?.vmid ?? action?.vmid ?? null,
-    restoring: !hasCopy(op) && !hasBegunRollback(op) && currentSource(op, action ?? {}).restores,
+    restoring: isPending && restores,
+    ...(isPending && !restores ? { promoting: true } : {}),
     turn: data.turn,
     backups: backupStorageOf(op, target),
     takes: action?.takes ?? null,
@@ -88,38 +91,27 @@ export function whyRestoreWaits(
   return whySlotsFull(limits, held, target, backups);
 }
 
-/**
- * Why a failover that prepares ahead may not start yet; null: it may. Per slot, one failover restores and one is ready
- * to follow, so that no slot is idle while the next is prepared.
- */
-export function whyPreparationWaits(
-  limits: RestoreLimits,
-  others: readonly PendingCopy[],
-  target: Target,
-  backups: string,
-): string | null {
-  return whySlotsFull(
-    limits,
-    others.filter((copy) => copy.restoring),
-    target,
-    backups,
-    2,
-  );
-}
-
-/** Each proof reads the whole cluster. A node's three API workers would not answer many more within their deadlines. */
+/** Each proof reads the whole cluster, and a node's three API workers would not answer many more in time. */
 const STANDBYS_AT_ONCE = 6;
 
-/** Why a failover that starts a standby may not begin yet; null: it may. */
-export function whyStandbyWaits(running: readonly JournalPart[], { cluster }: Target): string | null {
-  const { length } = running.filter(
-    (op) =>
-      op.action?.target.cluster === cluster &&
-      !currentSource(op, op.action).restores &&
-      !hasCopy(op) &&
-      !hasBegunRollback(op),
-  );
-  return length < STANDBYS_AT_ONCE ? null : `${length} other standbys are being prepared`;
+/** Why a failover may not begin yet; null: it may. The parameters are those of `whyRestoreWaits`. */
+export function whyFailoverWaits(
+  limits: RestoreLimits,
+  others: readonly PendingCopy[],
+  action: Pick<FailoverAction, 'target' | 'standby' | 'sourceAlive' | 'retire'>,
+  backups: string,
+): string | null {
+  const { target } = action;
+  if (!plannedSource(action).restores) {
+    const { length } = others.filter(
+      (copy) => copy.promoting === true && copy.target.cluster === target.cluster,
+    );
+    return length < STANDBYS_AT_ONCE ? null : `${length} other standbys are being prepared`;
+  }
+  if (!preparesAhead(action)) return whyRestoreWaits(limits, others, target, backups);
+  // Per slot, one failover restores and one is ready to follow, so that no slot is idle while the next is prepared.
+  const restoring = others.filter((copy) => copy.restoring);
+  return whySlotsFull(limits, restoring, target, backups, 2);
 }
 
 function whySlotsFull(

@@ -12,6 +12,8 @@ export interface PendingCopy {
   readonly vmid: number | null;
   /** The copy's restore is pending or running; false during a rollback. */
   readonly restoring: boolean;
+  /** The copy is a standby that its failover has yet to claim. */
+  readonly promoting?: boolean;
   /** The copy has a restore slot; false: it is preparing, or waiting for a slot. */
   readonly turn: boolean;
   /** `cluster/storage` that the backup is on. */

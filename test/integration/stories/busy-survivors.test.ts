@@ -81,6 +81,36 @@ for (const [mode, steps] of Object.entries({
     );
   });
 
+test('a failover whose reads outlast the fence of another does not switch the plug again', async (t) => {
+  const stage = await healthy(t, { guests: 2 });
+  const serve = t.mock.method(stage.lab, 'serve');
+  let isDelayed = false;
+  stage.labs.traps.push({
+    pattern: /^GET .nodes.pve2.netstat/,
+    times: null,
+    when: 'before',
+    spring() {
+      if (isDelayed || !failovers(stage).some(({ steps }) => steps.at(-1)?.name === 'fence home/pve1'))
+        return undefined;
+      isDelayed = true;
+      return 2_500;
+    },
+  });
+  await play(stage, 'kill pve1', 'cron 3');
+  assert.ok(isDelayed);
+  assertMovedAtFirstTry(stage, 2);
+  assert.equal(serve.mock.calls.filter((call) => call.arguments[1].path.endsWith('turn=off')).length, 1);
+});
+
+test('a later run leaves queued standbys to the background process', async (t) => {
+  const stage = await healthy(t, { guests: 7, standby: STANDBY });
+  stage.program = here;
+  await play(stage, 'kill pve1', 'cron 2', 'cron --detach', 'run decide');
+  assert.match(stage.finish(), /wait.*6 other standbys are being prepared/);
+  await play(stage, 'join');
+  assertMovedAtFirstTry(stage, 7);
+});
+
 /** Fails pve1, and loses the matching reads for 15 s once the guest's failover has reached `step`. */
 async function failWithLostReads(stage: Stage, pattern: RegExp, guest: string, step: string) {
   let since: number | undefined;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { existingReservations } from '../../../../lib/decide/target/reservations.ts';
 import {
-  whyPreparationWaits,
+  whyFailoverWaits,
   preparesAhead,
   whyRestoreWaits,
   pendingCopyOf,
@@ -154,10 +154,27 @@ for (const [what, others, expected] of turns)
     else assert.match(why ?? '', expected);
   });
 
+const FROM_FAILED_NODE = { target: PVE2, sourceAlive: false, retire: 'ha-guard' } as const;
+
+test('a standby waits only for six unclaimed standbys in its own cluster', () => {
+  const action = { ...FROM_FAILED_NODE, standby: { vmid: 999_100_101, node: 'pve2', volid: 'nas:backup/a' } };
+  const why = (length: number, patch: Partial<PendingCopy>) =>
+    whyFailoverWaits(
+      limits,
+      Array.from({ length }, () => coming(patch)),
+      action,
+      'home/nas',
+    );
+  assert.equal(why(6, { promoting: true }), '6 other standbys are being prepared');
+  assert.equal(why(5, { promoting: true }), null);
+  assert.equal(why(6, { promoting: true, target: { ...PVE2, cluster: 'office' } }), null);
+  assert.equal(why(6, { restoring: true }), null);
+});
+
 test('one more failover per restore slot may be prepared in advance', () => {
   const next = coming({ container: 'db', turn: false });
   const why = (...others: PendingCopy[]): string | null =>
-    whyPreparationWaits(limits, others, PVE2, 'home/nas');
+    whyFailoverWaits(limits, others, FROM_FAILED_NODE, 'home/nas');
   assert.equal(why(coming()), null);
   assert.equal(why(next), null);
   assert.match(
