@@ -50,15 +50,21 @@ interface Stopped {
   tookMs: number | null;
 }
 
-/** The last operation that began at `since` or later. */
+/** The first operation that began at `since` or later. */
 function operationSince(stage: Stage, since: number): Operation | undefined {
-  const { operations, problems } = openOperations(stage.stateOf(stage.who), { clock: stage.clock }).list();
-  assert.deepEqual(problems, []);
-  return operations.findLast(({ createdAt }) => createdAt >= since);
+  for (const folder of ['rehearsals', 'operations', 'drills', 'standbys'] as const) {
+    const store = openOperations(stage.stateOf(stage.who), { clock: stage.clock, folder });
+    const { operations, problems } = store.list();
+    assert.deepEqual(problems, []);
+    const found = operations.find(({ createdAt }) => createdAt >= since);
+    if (found !== undefined) return found;
+  }
+  return undefined;
 }
 
 /** Plays the story undisturbed. Returns its result, and its steps, each with the time in its middle. */
-async function undisturbed(story: Story): Promise<{ whole: Told; moments: readonly Moment[] }> {
+async function undisturbed(story: Story) {
+  let kind: Operation['kind'] | undefined;
   let since = 0;
   let moments: readonly Moment[] = [];
   const program: Program = (start) => {
@@ -66,18 +72,20 @@ async function undisturbed(story: Story): Promise<{ whole: Told; moments: readon
     return plain(start);
   };
   const whole = await tellWhole(story, program, (stage) => {
-    moments = (operationSince(stage, since)?.steps ?? []).map(({ name, startedAt, endedAt }) => ({
+    const op = operationSince(stage, since);
+    kind = op?.kind;
+    moments = (op?.steps ?? []).map(({ name, startedAt, endedAt }) => ({
       step: name,
       afterMs: Math.floor(((endedAt ?? startedAt) - startedAt) / 2),
     }));
   });
   assert.ok(moments.length > 0, 'the operation has no steps');
-  return { whole, moments };
+  return { whole, moments, kind };
 }
 
 /** Runs the commands in this process, and stops them some time after the journal says that the step has begun. */
 function stoppedIn({ afterMs }: Moment, hasBegun: () => boolean, stopped: Stopped): Program {
-  return async ({ argv, cwd, runtime, io, clock, runner }) => {
+  return async ({ argv, cwd, runtime, io, asker, clock, runner }) => {
     const controller = new AbortController();
     setMaxListeners(0, controller.signal);
     let [isDue, at] = [false, Number.NaN];
@@ -97,30 +105,40 @@ function stoppedIn({ afterMs }: Moment, hasBegun: () => boolean, stopped: Stoppe
     };
     const heard = { ...io, out: hear('out'), err: hear('err') };
     const { signal } = controller;
-    const code = await runners.run(runner, () => main(argv, COMMANDS, { runtime, io: heard, signal, cwd }));
+    const code = await runners.run(runner, () =>
+      main(argv, COMMANDS, { runtime, io: heard, signal, cwd, asker }),
+    );
     stopped.tookMs = signal.aborted ? clock.now() - at : null;
     return code;
   };
 }
 
-/** Asserts that one line reports the state of the operation, and what resumes it if it is still running. */
-function assertSaid(said: string, { id, status }: Operation): void {
-  const [line, ...others] = said.split('\n').filter((one) => one.startsWith('proxwarden: '));
-  // The last step was over before the signal arrived.
-  if (status === 'done') {
-    assert.deepEqual(
-      [line, ...others],
-      ['proxwarden: interrupted; any operation that had started is recorded in its journal'],
-    );
+/** These first remove their test guests, and describe their own result. */
+const CLEANS_UP = new Set(['drill', 'standby', 'rehearsal']);
+const CLEANUP_MS = 30_000;
+
+/** Asserts that the output has the state of the operation, and what resumes it if it is still running. */
+function assertSaid(said: string, { id, container, kind, status }: Operation): void {
+  const [line = '', ...others] = said.split('\n').filter((one) => one.startsWith('proxwarden: '));
+  assert.deepEqual(others, []);
+  if (CLEANS_UP.has(kind)) {
+    assert.match(line, status === 'running' ? /interrupted.* the next / : /interrupted/);
     return;
   }
-  assert.ok(
-    others.length === 0 && line?.startsWith(`proxwarden: ${id} (web) was interrupted`) === true,
-    said,
-  );
+  // The last step was over before the signal arrived, or the operation is never resumed.
+  if (status === 'done' || kind === 'reconcile' || kind === 'cleanup') {
+    assert.equal(line, 'proxwarden: interrupted; any operation that had started is recorded in its journal');
+    return;
+  }
+  // Of several starts, one is the error and the others are warnings.
+  assert.ok((kind === 'start' ? said : line).includes(`: ${id} (${container}) was interrupted`), said);
   const next = /^ {2}→ the next `proxwarden check-and-failover` /m;
   if (status === 'running') assert.match(said, next);
-  else assert.match(line, /; (none of its tasks is running|the \w+ of CT \d+ on \w+ was stopped)$/);
+  else
+    assert.match(
+      line,
+      /; (none of its tasks is running|the \w+ of (CT|VM) \d+ on \w+ was stopped|.* is now the current copy)$/,
+    );
 }
 
 /** Plays the story with a stop in each of these steps; each stop comes when the next run has reached its step. */
@@ -144,10 +162,13 @@ async function stopIn(story: Story, whole: Told, moments: readonly Moment[]): Pr
       await step(moment === moments[0] ? story.cut : 'cron');
       const op = now();
       assert.ok(op !== undefined && stopped.tookMs !== null, `the run did not reach ${moment.step}`);
-      assert.equal(stage.exit, 1, moment.step);
+      // A drill that has its result only finishes its cleanup.
+      const hasResult = op.kind === 'drill' && op.status === 'done';
+      assert.equal(stage.exit, hasResult ? 0 : 1, moment.step);
       // Proxmox VE checks once a second whether a task that it stops has ended.
-      assert.ok(stopped.tookMs <= 2_000, `${moment.step}: it ended after ${stopped.tookMs} ms`);
-      assertSaid(stopped.said, op);
+      const limitMs = CLEANS_UP.has(op.kind) ? CLEANUP_MS : 2_000;
+      assert.ok(stopped.tookMs <= limitMs, `${moment.step}: it ended after ${stopped.tookMs} ms`);
+      if (!hasResult) assertSaid(stopped.said, op);
       again.push(...hooksUnderWay(stage));
     }
     stage.program = plain;
@@ -160,13 +181,25 @@ describe('recovers from SIGTERM in each step of', () => {
   let stops = 0;
   for (const story of CHOSEN)
     test(story.name, async (t) => {
-      const { whole, moments } = await undisturbed(story);
+      const { whole, moments, kind } = await undisturbed(story);
       const alone = moments.map((moment) => [moment]);
-      // The next run ends an interrupted manual operation, and does not resume it.
-      const ways = story.maybe === true ? alone : SOAK ? [moments, ...alone] : [moments];
+      // The next run ends an interrupted manual operation or reconcile, and does not resume it.
+      // In a pair, the open query at the witness cancels the failover, and a later run begins another.
+      const isResumed = story.maybe !== true && kind !== 'reconcile' && story.folder !== 'pair-dies';
+      // A resumed step may be too short to have a middle.
+      const chain = USUAL.includes(story.name) ? moments : moments.map(({ step }) => ({ step, afterMs: 0 }));
+      const ways = isResumed ? [chain, ...(SOAK ? alone : [])] : alone;
       for (const way of ways) await stopIn(story, whole, way);
       stops += ways.flat().length;
       t.diagnostic(moments.map((moment) => moment.step).join(', '));
     });
+  test('a rehearsal whose virtual machine is being started', async () => {
+    const story = STORIES.find(({ folder }) => folder === 'vm-rehearse-own-machine');
+    assert.ok(story !== undefined);
+    const { whole, moments } = await undisturbed(story);
+    const start = moments.find(({ step }) => step === 'start it');
+    assert.ok(start !== undefined);
+    await stopIn(story, whole, [start]);
+  });
   test('summary', (t) => count(t, `${stops} stops by SIGTERM, each in a step of an operation`));
 });

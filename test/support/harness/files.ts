@@ -153,6 +153,7 @@ function watchWrites(): void {
       const path = open.get(file) ?? '';
       if (JOURNAL.test(path)) runners.getStore()?.onJournal(real(path), String(rest[0]));
       const written = call(writeSync, fs, [file, ...rest]);
+      runners.getStore()?.onWrite();
       if (DURABLE.test(path)) runners.getStore()?.wrote();
       return written;
     },
@@ -172,6 +173,7 @@ function watchWrites(): void {
         rmSync(displaced);
       }
       renameSync(real(from), real(to));
+      runners.getStore()?.onWrite();
       if (DURABLE.test(to)) runners.getStore()?.wrote();
     },
     rmSync: patched(rmSync, (path) => {

@@ -35,7 +35,7 @@ export class Runner {
   onJournal: (present: string, replacement: string) => void = () => undefined;
   /** Syncs the config database of its node; null: it is on no node, or not root. */
   syncDatabase: (() => void) | null = null;
-  /** Called after each durable write. */
+  /** Called after each write. */
   onWrite: () => void = () => undefined;
   /** The runner dies after this many more writing API calls have been carried out, before it gets the last answer. */
   callsLeft: number | null = null;
@@ -132,7 +132,6 @@ export class Runner {
   /** Called after each durable write. */
   wrote(): void {
     this.writes += 1;
-    this.onWrite();
     if (this.writesLeft !== null && this.writes === this.writesLeft) this.#meetFate();
   }
 

@@ -5,6 +5,7 @@ import { endManualOperation } from '../../../act/operation/manual-operation.ts';
 import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
 import { adoptTask, awaitTask } from '../../../act/operation/task.ts';
 import { isTask } from '../../../model/cluster/guest-kind.ts';
+import type { Rehearsal } from '../../../model/rehearsal.ts';
 import { rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 
@@ -17,26 +18,32 @@ const STOPPABLE_VERBS = ['create', 'restore', 'dump'] as const;
 /** Also ends the tasks and journals of the rehearsal guest's failovers. */
 export async function endInterruptedTasks(context: OperationContext): Promise<void> {
   const { op, operations } = context;
-  const { cluster } = rehearsalDataOf(op);
-  await endTasks(context, cluster);
+  const rehearsal = rehearsalDataOf(op);
+  await endTasks(context, rehearsal);
   for (const other of operations.list().operations) {
     if (other.status !== 'running' || other.kind === 'rehearsal' || !operations.claim(other)) continue;
     const own = { ...context, op: other };
-    await endTasks(own, cluster);
+    await endTasks(own, rehearsal);
     endManualOperation(own, 'cancelled', 'the rehearsal was interrupted');
   }
 }
 
-async function endTasks(context: OperationContext, cluster: string): Promise<void> {
+async function endTasks(context: OperationContext, { cluster, vmids }: Rehearsal): Promise<void> {
   const { op, operations, signal } = context;
   const interrupted = op.steps.filter(
-    ({ status, task }) => status !== 'done' && task?.exitstatus === null && isTask(task, ...STOPPABLE_VERBS),
+    ({ status, task }) =>
+      status !== 'done' &&
+      task?.exitstatus === null &&
+      vmids.includes(task.vmid) &&
+      isTask(task, 'start', ...STOPPABLE_VERBS),
   );
   for (const record of interrupted) {
     try {
       const task = await adoptTask(context, record, { cluster, endsWithNode: true });
       if (task === null) continue;
-      await (await quorateApi(context, cluster)).stopTask(task.upid, { signal });
+      // A guest that is being started still counts as stopped, but could not be deleted.
+      if (!isTask(record.task, 'start'))
+        await (await quorateApi(context, cluster)).stopTask(task.upid, { signal });
       await awaitTask(context, record, { cluster, endsWithNode: true, limitMs: LIMIT_MS });
     } catch (error) {
       // Only the status that is read afterwards counts, not this response.
