@@ -41,6 +41,7 @@ import { pendingWatchdog, watchdogText, withWatchdogOff } from './nodes/watchdog
 import { decideRetirement } from './proof/autostart-block.ts';
 import { insufficientProofText, proofSummary, proofText } from './proof/proof-text.ts';
 import { adviceToRaiseProof, isProofSufficient, proofOf } from './proof/proof.ts';
+import { hasTransientDoubt } from './proof/transient-doubt.ts';
 import { failoverCommand } from './refusal.ts';
 import { afterCableCheck, confirmOff, ensureOff, failOver } from './remedies/failed-node.ts';
 import { sourceStoppedBy } from './source-gate.ts';
@@ -148,6 +149,11 @@ export function proofGate(
     how.fence.add(where);
     return pass('proof', `${text}; ${other.node} will be fenced first`);
   }
+  // The next poll sees more, so a queued guest raises no alert. Requests and preflights have repeated their reads.
+  const isBehindOthers =
+    input.request === undefined && input.target === undefined && input.pendingCopies.length > 0;
+  if (isBehindOthers && hasTransientDoubt(other, input, new Set(input.busy.keys())))
+    return waitGate('turn', 'other failovers are in progress', 'wait for the next run');
   const unproven = (gate: typeof waitGate, detail: string, remedy: AdvicePart): Gate =>
     withRemedy(
       {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hasTransientDoubt } from '../../../../lib/decide/proof/transient-doubt.ts';
 import { copyOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
-import { world, type World } from '../../../support/decide/world.ts';
+import { dueWorld, failedGates, world, type World } from '../../../support/decide/world.ts';
 
 function slowAfterFence(w: World, at = NOW) {
   w.state.fenced['home/pve1'] = { at, othersOnline: ['pve2', 'pve3'] };
@@ -37,3 +37,39 @@ for (const [name, change, isTransient, starting] of ROWS)
     change(w);
     assert.equal(hasTransientDoubt({ cluster: 'home', node: 'pve1' }, w, new Set(starting)), isTransient);
   });
+
+/** `dns` is due, and the failover of `web` from the same node is in progress. */
+function behindWeb() {
+  const w = dueWorld().has({ name: 'web', vmid: 102 }).dies('pve1');
+  w.busy.set('web', 'op-1');
+  const target = { cluster: 'home', node: 'pve2' };
+  const copy = { target, vmid: 1_000_102, restoring: false, turn: true, backups: null, takes: null };
+  w.pendingCopies.push({ operation: 'op-1', container: 'web', ...copy });
+  return w;
+}
+
+const POLLS: [name: string, change: (w: World) => unknown, result: string][] = [
+  ['nothing is in doubt', () => null, 'failover'],
+  ['a copy has started during the poll', (w) => w.answers('web', 'ok'), 'wait turn'],
+  [
+    'a node is slow',
+    (w) =>
+      slowAfterFence(w)
+        .but(({ view }) => (view.fences = []))
+        .reads('pve1', 'unknown'),
+    'wait turn',
+  ],
+  ['a guest without an operation responds', (w) => w.answers('web', 'ok').busy.clear(), 'blocked proof'],
+  ['the doubt outlasts the failovers', (w) => moved(w).pendingCopies.pop(), 'blocked proof'],
+];
+
+for (const [name, change, result] of POLLS)
+  test(`during a recovery, a poll decides "${result}" if ${name}`, () => {
+    const decision = behindWeb().but(change).decides();
+    assert.equal([decision.kind, ...failedGates(decision)].join(' '), result);
+  });
+
+test('a request is told the doubt itself', () => {
+  const decision = behindWeb().answers('web', 'ok').decides('dns', { mode: 'by-hand' });
+  assert.deepEqual(failedGates(decision), ['proof']);
+});
