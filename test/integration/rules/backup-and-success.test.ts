@@ -1,4 +1,4 @@
-/** Tests rules 7 and 8 (docs/reference/how-it-works.md, “Invariants”). Each test fails when its rule is broken. */
+/** Tests rules 7 and 8 (docs/dev/invariants.md). Each test fails when its rule is broken. */
 
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';

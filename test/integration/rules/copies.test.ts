@@ -1,4 +1,4 @@
-/** Tests rules 1 and 2 (docs/reference/how-it-works.md, “Invariants”). Each test fails when its rule is broken. */
+/** Tests rules 1 and 2 (docs/dev/invariants.md). Each test fails when its rule is broken. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

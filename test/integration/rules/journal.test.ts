@@ -1,4 +1,4 @@
-/** Tests rule 6 (docs/reference/how-it-works.md, “Invariants”). Each test fails when the rule is broken. */
+/** Tests rule 6 (docs/dev/invariants.md). Each test fails when the rule is broken. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

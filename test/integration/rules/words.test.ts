@@ -1,4 +1,4 @@
-/** Tests rules 9 and 10 (docs/reference/how-it-works.md, “Invariants”). Each test fails when its rule is broken. */
+/** Tests rules 9 and 10 (docs/dev/invariants.md). Each test fails when its rule is broken. */
 
 import assert from 'node:assert/strict';
 import { lstatSync, readdirSync, readFileSync } from 'node:fs';

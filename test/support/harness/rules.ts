@@ -1,4 +1,4 @@
-/** Checks the invariants (docs/reference/how-it-works.md, “Invariants”), as far as the lab's true state can show them. */
+/** Checks the invariants (docs/dev/invariants.md), as far as the lab's true state can show them. */
 
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
