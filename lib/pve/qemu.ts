@@ -37,14 +37,14 @@ export function standstillOf({
 }
 
 /** Undefined: QEMU does not report it. */
-export function diskBytesOf({
+export function diskCountersOf({
   'running-qemu': version,
   diskread,
   diskwrite,
-}: z.infer<typeof GuestStatusReply>): number | undefined {
+}: z.infer<typeof GuestStatusReply>): Pick<GuestDetail, 'diskBytes' | 'writtenBytes'> | undefined {
   return version === undefined || diskread === undefined || diskwrite === undefined
     ? undefined
-    : diskread + diskwrite;
+    : { diskBytes: diskread + diskwrite, writtenBytes: diskwrite };
 }
 
 /**

@@ -15,6 +15,11 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
 const POLL_INTERVAL_MS = 30_000;
 
+/** In bytes per second. */
+function rateOf(counter: 'diskBytes' | 'writtenBytes', last: GuestDetail, now: GuestDetail): number {
+  return (((now[counter] ?? 0) - (last[counter] ?? 0)) / Math.max(now.readAt - last.readAt, 1)) * 1000;
+}
+
 /**
  * Waits until the VM is idle, for at most the time that an update may take. `before`: its status before the
  * shutdown was requested. Throws FailedError if its service passes its checks again.
@@ -27,13 +32,14 @@ export async function waitUntilVmIdle(
   const { guest, op, runtime, signal, reporter } = context;
   const { node, vmid } = before;
   const api = await quorateApi(context, cluster);
+  const { activity, usualWriteRate } = context.state.read().containers[op.container] ?? {};
   // The time for which the restart has already waited for this guest counts too.
-  const since = context.state.read().containers[op.container]?.activity?.busy?.since ?? before.readAt;
+  const since = activity?.busy?.since ?? before.readAt;
   for (let last = before; ;) {
     const now = await api.guestDetail(node, vmid, { signal });
-    const rate =
-      (((now.diskBytes ?? 0) - (last.diskBytes ?? 0)) / Math.max(now.readAt - last.readAt, 1)) * 1000;
-    const isUpdating = op.action?.mode !== 'by-hand' && isUpdateRate(rate, now);
+    const rate = rateOf('diskBytes', last, now);
+    const isUpdating =
+      op.action?.mode !== 'by-hand' && isUpdateRate(rateOf('writtenBytes', last, now), now, usualWriteRate);
     const limitMs = isUpdating ? updateLimitMs(guest) : guest.rebootGraceMs;
     if (rate < BUSY_BYTES_PER_SECOND || now.readAt - since >= limitMs) return;
     if (probesPass(guest, await recheck(context)))

@@ -16,7 +16,7 @@ const MAX_START_MS = 15 * MINUTE_MS;
 const MARGIN = 1.5;
 /** The clock of a node may be a little off. */
 const SLACK_MS = 15_000;
-/** The maximum time from our restart command, or from a copy becoming current, to the actual start. */
+/** The maximum time from our start request, or from a copy becoming current, to the actual start. */
 const OWN_START_WINDOW_MS = 120_000;
 
 /** Since when the current copy has been running; undefined: unknown. */
@@ -26,7 +26,7 @@ export function runningSince(view: ClusterView | undefined, current: Copy | null
 
 type StartRecord = Pick<
   GuestState,
-  'starts' | 'firstFailureAt' | 'lastHealthyAt' | 'restartedAt' | 'current'
+  'starts' | 'firstFailureAt' | 'lastHealthyAt' | 'restartedAt' | 'ownStartAt' | 'current'
 >;
 
 /** Returns the guest's start history updated with one poll. `started`: its last start time; undefined: unknown. */
@@ -50,8 +50,12 @@ export function updateStartHistory(
   return { took, ...(isClean ? { last: started } : {}), ...(counts ? { first: first ?? started } : {}) };
 }
 
-function isStartedByProxWarden({ restartedAt, current }: StartRecord, started: number): boolean {
-  const begun = [restartedAt, current?.operation == null ? null : current.since];
+/** Earlier releases record only `restartedAt`, which precedes the shutdown. */
+export function isStartedByProxWarden(
+  { ownStartAt, restartedAt, current }: StartRecord,
+  started: number,
+): boolean {
+  const begun = [ownStartAt ?? restartedAt, current?.operation == null ? null : current.since];
   return begun.some((at) => at !== null && Math.abs(started - at) < OWN_START_WINDOW_MS);
 }
 

@@ -8,7 +8,7 @@ export const Activity = z.object({
   at: z.number(),
   /** When the guest was first and last seen busy; absent: it was not. */
   busy: z.object({ since: z.number(), at: z.number() }).optional(),
-  /** The guest's `diskBytes` less the space that it uses, when that was read, and when its disks were last seen busy. */
+  /** The guest's `writtenBytes` less the space that it uses, when that was read, and its last sign of an update. */
   disk: z.object({ bytes: z.number(), at: z.number(), busyAt: z.number().optional() }).optional(),
 });
 export type Activity = z.infer<typeof Activity>;

@@ -34,10 +34,10 @@ export function guestDetailFrom(input: {
   standby: ObservedStandby | undefined;
   savedStopped: boolean;
   standstill: GuestDetail['standstill'];
-  diskBytes: number | undefined;
+  diskCounters: Pick<GuestDetail, 'diskBytes' | 'writtenBytes'> | undefined;
 }): GuestDetail {
   const { node, vmid, type, readAt, facts, status, startedAt, lastTask, starting, standby } = input;
-  const { savedStopped, standstill, diskBytes, digest } = input;
+  const { savedStopped, standstill, diskCounters, digest } = input;
   return {
     vmid,
     ...storedKind({ type }),
@@ -63,7 +63,7 @@ export function guestDetailFrom(input: {
     ...(starting === undefined ? {} : { starting }),
     ...(savedStopped ? { savedStopped } : {}),
     ...(standstill === undefined ? {} : { standstill }),
-    ...(diskBytes === undefined ? {} : { diskBytes }),
+    ...diskCounters,
     ...(standby === undefined ? {} : { standby }),
   };
 }

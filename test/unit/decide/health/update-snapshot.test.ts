@@ -18,7 +18,11 @@ for (const [title, ages, expected] of [
   ['named for its schedule', { autodaily261122115500: 5 }, undefined],
   ['hourly, of which two are kept', { s1155: 5, s1055: 65 }, undefined],
   ['every quarter of an hour', { s1155: 5, s1140: 20, s1125: 35 }, undefined],
-  ['numbered by the owner', { update3: 5, update2: 1_000, update1: 9_111 }, 'update3'],
+  ['numbered by the owner', { snap3: 5, snap2: 1_000, snap1: 9_111 }, 'snap3'],
+  ['whole hours after an old one', { snap2: 5, snap1: 5 + 77 * 60 }, 'snap2'],
+  ['daily, of which two are kept', { s22: 5, s21: 1_445 }, undefined],
+  ['named for a regular update', { 'before-weekly-update': 5 }, 'before-weekly-update'],
+  ['of a weekly updater', { Update_22: 5, Update_15: 10_085, Update_08: 20_165 }, 'Update_22'],
   ['repeated at once', { try2: 5, try1: 6 }, 'try2'],
   ['beside a schedule', { before: 30, s1155: 5, s1055: 65 }, 'before'],
 ] as const)
