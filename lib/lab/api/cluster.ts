@@ -106,11 +106,7 @@ function storageResources(world: World, viewer: string, visible: (id: string) =>
           };
           const lost = world.storages.lostSince(storage.id, node.name);
           const forgotten = lost !== null && world.core.since(lost) > STATUS_TTL_MS;
-          if (
-            forgotten ||
-            world.storages.blockedOn.has(node.name) ||
-            reportOf(world, viewer, node.name) === 'none'
-          )
+          if (forgotten || reportOf(world, viewer, node.name) === 'none')
             return { ...base, status: 'unknown' };
           const usage = world.storages.usage(storage, node.name);
           return { ...base, status: 'available', disk: usage.used, maxdisk: usage.total };
@@ -136,7 +132,7 @@ function nodeEntry(world: World, viewer: string, name: string, audit: boolean): 
     cpu: usage.cpu,
     mem: world.statd.memoryOf(name),
     disk: usage.disk,
-    uptime: usage.uptime,
+    uptime: usage.uptime - Math.floor((world.storages.hung.stalledMs(name) ?? 0) / 1000),
   };
 }
 

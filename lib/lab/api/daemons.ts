@@ -1,6 +1,7 @@
 /** The nodes' API daemons: which requests reach them, how they respond, and what a hung daemon does when it resumes. */
 
 import type { NodeState } from '../cluster/node-state.ts';
+import { API_WORKERS } from '../storage/hung-mounts.ts';
 import { LabUnreachable, type LabRequest, type LabResponse } from '../types.ts';
 import type { World } from '../world.ts';
 import { ApiError, dataResponse, errorResponse, requestParameters } from './http.ts';
@@ -9,8 +10,6 @@ import { carryOut, isLogin, logIn } from './routes.ts';
 const API = '/api2/json';
 /** How long Proxmox delays the response to a failed login. */
 const AUTH_DELAY_MS = 3_000;
-/** pveproxy's `max_workers`. */
-const WORKERS = 3;
 const WORKER_POLL_MS = 500;
 
 /**
@@ -26,8 +25,8 @@ export async function serve(
   const { hung: wasHung } = reach(world, node, onIt);
   if (wasHung && request.method !== 'GET')
     world.backlog.push({ node, work: () => respond(world, node, request) });
-  if (wasHung) throw new LabUnreachable(node, 'timeout');
-  while (world.nodes.get(node).blockedWorkers >= WORKERS) await world.core.sleep(WORKER_POLL_MS);
+  if (wasHung || world.storages.hung.freeWorkers(node) === 0) throw new LabUnreachable(node, 'timeout');
+  while (world.nodes.get(node).blockedWorkers >= API_WORKERS) await world.core.sleep(WORKER_POLL_MS);
   const response = await respond(world, node, request);
   // The node may have failed while handling the request. The client then cannot know whether the call took effect.
   const { power, network, hung } = world.nodes.get(node);

@@ -21,7 +21,7 @@ import { nodeRoutes } from './node.ts';
 import { verify } from './params.ts';
 import type { Route } from './route.ts';
 import { backupJobRoutes } from './storage/backup-jobs.ts';
-import { storageRoutes } from './storage/storage.ts';
+import { accessedStorages, storageRoutes } from './storage/storage.ts';
 import { volumeRoutes } from './storage/volumes.ts';
 import { vzdumpRoutes } from './storage/vzdump.ts';
 import { taskRoutes } from './tasks.ts';
@@ -151,5 +151,8 @@ export async function carryOut(
   const vmid = Number(fromPath.get('vmid'));
   if (world.cfs.takeGap(vmid))
     throw new ApiError(500, missingConfig(node, vmid, world.cfs.kindOf(vmid) ?? 'lxc'));
-  return route.answer({ world, caller, node, params });
+  const call = { world, caller, node, params };
+  const { hung } = world.storages;
+  if (hung.blocks(node, accessedStorages(route.endpoint, call))) await hung.occupyWorker(node);
+  return route.answer(call);
 }

@@ -24,6 +24,7 @@ const TIMES = {
 export function reportOf(world: World, viewer: string, name: string): 'fresh' | 'frozen' | 'none' {
   const { core, nodes } = world;
   const node = nodes.get(name);
+  if ((world.storages.hung.stalledMs(name) ?? 0) >= TIMES.forget9) return 'none';
   if (viewer === name) return 'fresh';
   if (node.silentSince === null && node.reporting && nodes.get(viewer).network === 'up') return 'fresh';
   const since = node.silentSince ?? node.bootedAt;
@@ -31,12 +32,12 @@ export function reportOf(world: World, viewer: string, name: string): 'fresh' | 
 }
 
 /** Waits as long as a connection from `from` would take. Throws Proxmox's 595 or 596 if `to` can't be reached. */
-export async function reach({ core, nodes }: World, from: string, to: string): Promise<void> {
+export async function reach({ core, nodes, storages }: World, from: string, to: string): Promise<void> {
   const node = nodes.get(to);
   if (from === to) return;
   if (node.power === 'on' && node.network === 'up' && nodes.get(from).network === 'up') {
     if (!node.api) throw new ApiError(595, 'Connection refused', { body: 'empty' });
-    if (!node.hung) return;
+    if (!node.hung && storages.hung.freeWorkers(to) > 0) return;
     await core.sleep(TIMES.connectTimeout);
     throw new ApiError(596, 'Connection timed out', { body: 'empty' });
   }

@@ -46,7 +46,8 @@ export class Statd {
 
   /** Records a node's report of its guests. */
   report(name: string): void {
-    const { cfs, core, nodes } = this.#world;
+    const { cfs, core, nodes, storages } = this.#world;
+    if (storages.hung.stalledMs(name) !== null) return;
     const { nodeid } = nodes.get(name);
     this.#rounds.set(name, this.#roundOf(nodeid));
     const reports = this.#told.get(name) ?? new Map<number, Report>();
@@ -64,6 +65,7 @@ export class Statd {
 
   /** A node has lost power, which discards all its reports. */
   lost(name: string): void {
+    this.#world.storages.hung.forget(name);
     this.#told.delete(name);
     this.#memory.delete(name);
     this.#rounds.delete(name);

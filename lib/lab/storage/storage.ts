@@ -6,6 +6,7 @@ import type { ServiceSpec, StorageSpec, SystemSpec, WorldSpec } from '../spec.ts
 import type { Task, Worker } from '../tasks.ts';
 import { BackupServers, repository } from './backup-server.ts';
 import { sharedSize } from './chunks.ts';
+import { HungMounts } from './hung-mounts.ts';
 import { isSnapshot } from './names.ts';
 import { type ChunkTrouble } from './pbs.ts';
 import { asSeen, type SharedArchives } from './shared-archives.ts';
@@ -129,8 +130,7 @@ export class Storages {
   >();
   /** The volids whose `vzdump` snapshot is still in the thin pool, although no config names it. */
   readonly leftSnapshots = new Set<string>();
-  /** The nodes on which some storage blocks every access. They report the status of none (measured on 9.2). */
-  readonly blockedOn = new Set<string>();
+  readonly hung: HungMounts;
   /** For copies between nodes. `broken`: they cannot log in to each other. `stuck`: they can, but no data arrives. */
   copyLink: 'well' | 'broken' | 'stuck' = 'well';
   /** The size of the files that a storage does not list. */
@@ -147,6 +147,7 @@ export class Storages {
 
   constructor(core: Core, spec: WorldSpec, shelves: SharedArchives) {
     this.#core = core;
+    this.hung = new HungMounts(core);
     this.#specs = spec.storages;
     this.#shelves = shelves;
     this.servers = new BackupServers(core);

@@ -205,7 +205,7 @@ test('a night yields its backups while another storage blocks the node’s repor
   const home = await homeOf(t);
   const { storages } = home.stage.lab;
   Object.assign(storages.demand('proxwarden-pve1', 'pve1'), { within: 'local-lvm', sizeMiB: 100_000 });
-  storages.blockedOn.add('pve1');
+  await home.steps('mount of media hangs on pve1', 'wait 6m');
   await home.nights(1);
   assert.deepEqual([home.keepers('cloud'), home.keepers('wiki')], [['pve2'], ['pve2']]);
   await home.steps('expect at most 99999 reads', 'on pve1: run backup wiki', 'expect exit 0');

@@ -76,6 +76,8 @@ const sentences: readonly Sentence[] = [
   { pattern: /^mend (\S+)$/, act: (s, node) => s.labs.of(node).mendNetwork(node) },
   { pattern: /^hang (\S+)$/, act: (s, node) => s.labs.of(node).hang(node) },
   { pattern: /^unhang (\S+)$/, act: (s, node) => s.labs.of(node).unhang(node) },
+  { pattern: /^mount of (\S+) hangs on (\S+)$/, act: (s, id, node) => s.labs.of(node).hangMount(id, node) },
+  { pattern: /^mounts of (\S+) respond$/, act: (s, node) => s.labs.of(node).storages.hung.release(node) },
   { pattern: /^pvecm expected 1 on (\S+)$/, act: (s, node) => s.labs.of(node).expectOne(node) },
   { pattern: /^new data disk in (\S+)$/, act: (s, node) => s.labs.of(node).replaceDataDisk(node) },
   {

@@ -1,4 +1,3 @@
-import { MINUTE_MS } from '../../../util/units.ts';
 import type { StorageSpec } from '../../spec.ts';
 import { isDirectory, isPbs, isShared, allowsContent } from '../../storage/types.ts';
 import type { World } from '../../world.ts';
@@ -15,6 +14,22 @@ export const storageRoutes: readonly Route[] = [
   { endpoint: 'GET /nodes/{node}/storage', answer: list },
   { endpoint: 'GET /nodes/{node}/storage/{storage}/status', demands: READ, answer: status },
 ];
+
+/** The storages that an API worker accesses before it responds (Proxmox's source). */
+export function accessedStorages(endpoint: string, { world, node, params }: Call): string[] | 'all' {
+  if (endpoint.endsWith('{storage}/status')) return 'all';
+  if (endpoint === 'GET /nodes/{node}/storage') {
+    const wanted = splitList(params.text('content') ?? '');
+    if (wanted.length === 0) return 'all';
+    return world.storages
+      .on(node)
+      .flatMap((storage) => (wanted.some((type) => allowsContent(storage, type)) ? storage.id : []));
+  }
+  if (!/\/content|\/extractconfig$|^POST .*\/(lxc|qemu)$/.test(endpoint)) return [];
+  return ['storage', 'volume', 'ostemplate', 'archive'].flatMap(
+    (key) => params.text(key)?.split(':')[0] ?? [],
+  );
+}
 
 function readable(caller: Caller, id: string): boolean {
   return caller.mayAny(`/storage/${id}`, ['Datastore.Audit', 'Datastore.AllocateSpace']);
@@ -110,7 +125,6 @@ async function status({ world, node, params }: Call): Promise<unknown> {
   const storage = world.storages.find(params.must('storage'));
   if (storage === undefined) throw parameterError({ storage: 'No such storage.' });
   await world.storages.awaitSilentServers(node);
-  if (world.storages.blockedOn.has(node)) await world.core.sleep(MINUTE_MS);
   if (storage.nodes !== undefined && !storage.nodes.includes(node))
     return {
       type: storage.type ?? 'dir',
