@@ -166,6 +166,8 @@ export const Operation = z.object({
     hostSettings: z.array(HostSetting).optional(),
     /** The kept archive of the original that a failback overwrites, and the task that created it. */
     archive: z.object({ volid: z.string(), upid: z.string() }).optional(),
+    /** The volumes of the container that a failback overwrites. `areLeft`: its failed restore has deleted only the config. */
+    overwritten: z.object({ volids: z.array(z.string()), areLeft: z.boolean() }).optional(),
     /** A backup whose restores have aborted, and their tasks; absent: there is none. */
     unreadable: z.object({ volid: z.string(), upids: z.array(z.string()) }).optional(),
     /**

@@ -4,11 +4,12 @@ import { createHash } from 'node:crypto';
 import { isMarkedDamaged } from '../../decide/backups/damaged.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { mayChangeData } from '../../decide/leftovers/copy-history.ts';
-import { isTask } from '../../model/cluster/guest-kind.ts';
+import { guestLabel, isTask } from '../../model/cluster/guest-kind.ts';
 import { storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { isSuccessStatus, type TaskListEntry } from '../../pve/replies/guest.ts';
 import { orUnknown } from '../../util/errors.ts';
+import { formatMoment } from '../../util/units.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { CreatedBackup } from './vzdump.ts';
 
@@ -65,6 +66,15 @@ export async function earlierBackup(
   return wasUsed || (state.read().containers[op.container]?.lastHealthyAt ?? 0) > earlier.createdAt
     ? null
     : { volid, at: backup.at };
+}
+
+/** No task shows that someone has mounted the stopped guest, so the owner must know which data the copy has. */
+export function reusedBackupNotes({ op, runtime }: OperationContext, { from }: FailoverAction): string[] {
+  const { isBackupReused, backupAt } = op.data;
+  if (isBackupReused !== true || backupAt === null) return [];
+  return [
+    `it was restored from the backup of an earlier attempt (${formatMoment(backupAt, runtime.clock.now())}), so any files that you have edited since are only in ${guestLabel(from)} on ${from.node}`,
+  ];
 }
 
 function hasFailed({ exitstatus }: TaskListEntry): boolean {

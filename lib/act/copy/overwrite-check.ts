@@ -5,6 +5,7 @@ import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { lossesOf } from '../../decide/leftovers/archive-plan.ts';
 import { whyIrreplaceable } from '../../decide/leftovers/unique-data.ts';
+import { ownerOfVolume } from '../../model/cluster/volid.ts';
 import { UNVERIFIED } from '../../model/copies/kept-archive.ts';
 import type { Copy, OriginalArchive, OwnVmid } from '../../model/decision.ts';
 import { dataOf } from '../../model/operation.ts';
@@ -35,13 +36,18 @@ export async function replacesRetiredCopy(
   );
   if (old === undefined) return false;
   const replacement = await readReplacement(context, { guest, copies, observation }, old);
+  const refusal = (why: string): Error =>
+    new BlockedError(`${guest.name}: cannot replace ${copyName(old)}: ${why}`);
+  if ('obstacle' in replacement) throw refusal(replacement.obstacle);
   const why =
-    'obstacle' in replacement
-      ? replacement.obstacle
-      : archive === undefined || isPlaceholder(old)
-        ? whyIrreplaceable(replacement.unique)
-        : await whyArchiveFallsShort(context, replacement, archive);
-  if (why !== null) throw new BlockedError(`${guest.name}: cannot replace ${copyName(old)}: ${why}`);
+    archive === undefined || isPlaceholder(old)
+      ? whyIrreplaceable(replacement.unique)
+      : await whyArchiveFallsShort(context, replacement, archive);
+  if (why !== null) throw refusal(why);
+  const volids = replacement.config.mounts.flatMap(({ kind, source }) =>
+    kind === 'volume' && ownerOfVolume(source) === old.vmid ? [source] : [],
+  );
+  if (old.type !== 'qemu' && volids.length > 0) op.data.overwritten = { volids, areLeft: false };
   return true;
 }
 

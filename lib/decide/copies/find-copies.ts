@@ -190,7 +190,9 @@ function withIdentities(subject: ObservedSubject, copies: Copies): Copies {
   const altered = superseded.filter((old) => identityOf(old) === 'altered');
   const rival = current === null ? null : findRival(subject, current, superseded);
   const unsettled =
-    (current === null || rival === null ? null : rivalProblem(subject, current, rival)) ??
+    (current === null || rival === null
+      ? null
+      : (revertedConfigProblem(subject, current, [rival.copy]) ?? rivalProblem(subject, current, rival))) ??
     successorProblem(subject, current, [...allCopies({ ...copies, superseded }), ...copies.kept]) ??
     (current === null
       ? null

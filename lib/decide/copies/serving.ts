@@ -17,6 +17,7 @@ import { MINUTE_MS } from '../../util/units.ts';
 import { isSameVmid } from './clusters-and-vmids.ts';
 import { findGuard, isHaStartRequested } from './ha-guard.ts';
 import { identifyGuest, matchesIdentifiers, type Subject } from './identity.ts';
+import { hasDisklessConfig } from './reverted-config.ts';
 
 type Seen = Subject & { readonly observation: Observation };
 
@@ -54,7 +55,7 @@ export function findRival(subject: Seen, current: Copy, superseded: readonly Cop
   });
   const intact = candidates.filter(({ copy }) => identifyGuest(subject, copy, true) === 'copy');
   const rival =
-    intact.find(({ copy }) => hasServed(subject, copy, current)) ??
+    intact.find(({ copy }) => hasServed(subject, copy, current) || isOnlyUsable(subject, copy, current)) ??
     candidates.find(({ copy }) => copy === recorded);
   if (rival !== undefined) return { ...rival, isCertain: true };
   const unsure = intact.find(
@@ -140,6 +141,12 @@ function ranBeforeBoot({ observation }: Seen, old: Copy, current: Copy): boolean
   const view = observation.clusters[current.cluster];
   const uptime = view?.nodes.find(({ name }) => name === current.node)?.uptimeSeconds ?? 0;
   return view !== undefined && uptime > 0 && current.since < startedAt && startedAt < view.at - uptime * 1000;
+}
+
+/** Whether a power cut has undone a failback in the configs of both copies, so that a boot has started the old one. */
+function isOnlyUsable(subject: Seen, old: Copy, current: Copy): boolean {
+  const detail = detailOfCopy(subject.observation, old);
+  return detail !== undefined && detail.onboot && !isRetired(detail) && hasDisklessConfig(subject, current);
 }
 
 /** Whether an old copy was put in service on purpose, or has been in service for long. */

@@ -33,7 +33,7 @@ export interface LabCopy {
   readonly apart?: true;
   /** QEMU is not responding, or a backup has not thawed a container. The guest is frozen, but its status does not show that. */
   readonly hangs: boolean;
-  load?: Load;
+  loads?: readonly Load[];
   /** For a VM: the programs that its agent has run, by pid. `at`: the start time. */
   readonly programs: Map<number, Ended & { readonly at: number }>;
 }

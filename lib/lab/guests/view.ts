@@ -5,7 +5,7 @@ import { parseConfig, parseProperties, sizeMiB } from './config.ts';
 import { cpusOf } from './hardware.ts';
 import { identityIn } from './identities.ts';
 import { KINDS, nameOf } from './kind.ts';
-import { loadFigures } from './load.ts';
+import { loadFigures, zfsPoolOf } from './load.ts';
 import { bootDisk } from './vm/vm-disks.ts';
 
 const MIB = 1_048_576;
@@ -23,7 +23,7 @@ export interface GuestFigures {
   readonly maxdisk: number;
   readonly netin: number;
   readonly netout: number;
-  readonly diskread: 0;
+  readonly diskread: number;
   readonly diskwrite: number;
   readonly cores: number;
   readonly pid: number | undefined;
@@ -45,22 +45,28 @@ export function guestFigures(world: World, node: string, vmid: number): GuestFig
   const cores =
     Number(values.get('cores') ?? (kind === 'lxc' ? '2' : '1')) * Number(values.get('sockets') ?? '1');
   const load = loadFigures(world, copy);
+  const maxmem = Number(values.get('memory') ?? '512') * MIB;
+  // The node cannot see how much of its disk a VM uses.
+  const disk = running && kind === 'lxc' ? Math.round((copy.disk?.content.usedMiB ?? 0) * MIB) : 0;
+  const limit = Math.floor(size) * (kind === 'lxc' && copy?.disk?.content.isUseAssumed === true ? 2 : 1);
+  const pool = zfsPoolOf(world, copy);
   return {
     status: running ? 'running' : 'stopped',
     name: nameOf(kind, vmid, values),
     vmid,
     uptime,
-    cpu: running ? Math.max(load.cpu / cores, 0.001) : 0,
+    cpu: running ? Math.max(load.cores / cores, 0.001) : 0,
     // From its node's point of view, a VM uses all its configured memory.
-    mem: (copy?.memoryMiB ?? 0) * MIB,
-    maxmem: Number(values.get('memory') ?? '512') * MIB,
-    // The node cannot see how much of its disk a VM uses.
-    disk: running && kind === 'lxc' ? Math.round((copy.disk?.content.usedMiB ?? 0) * MIB) : 0,
-    maxdisk: Math.floor(size) * (kind === 'lxc' && copy?.disk?.content.isUseAssumed === true ? 2 : 1),
-    netin: running ? 70 * uptime + load.network : 0,
+    mem: load.isOutOfMemory ? maxmem : (copy?.memoryMiB ?? 0) * MIB,
+    maxmem,
+    disk,
+    // A dataset's size is its own use and the free space of its pool, up to its limit.
+    maxdisk:
+      pool === undefined ? limit : Math.min(limit || Infinity, disk + world.storages.usage(pool, node).avail),
+    netin: running ? 70 * uptime + load.received : 0,
     netout: running ? 516 : 0,
-    diskread: 0,
-    diskwrite: load.disk,
+    diskread: load.read,
+    diskwrite: load.written,
     cores,
     pid: copy?.pid,
     tags: values.get('tags'),

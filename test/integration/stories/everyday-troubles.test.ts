@@ -228,6 +228,7 @@ for (const kind of KINDS)
       'each start of 101 on pve1 fails with startup failed',
       'cron 25',
       'expect running web on pve2',
+      'expect 1 mails of /backup of an earlier attempt/',
     ]));
 
 for (const [change, steps] of [

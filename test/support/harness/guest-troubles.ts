@@ -47,3 +47,9 @@ export function fillRootDisk({ lab }: Stage, vmid = '', percent = ''): void {
   assert.ok(disk !== undefined, `${vmid} has no disk`);
   disk.content = { ...disk.content, usedMiB: (disk.sizeMiB * Number(percent)) / 100, isUseAssumed: false };
 }
+
+export function writeSteadily({ lab }: Stage, vmid = '', megabytes = ''): void {
+  const disk = lab.storages.disks.find((each) => each.vmid === Number(vmid));
+  assert.ok(disk !== undefined, `${vmid} has no disk`);
+  disk.content = { ...disk.content, writeRate: Number(megabytes) * 1e6 };
+}

@@ -27,7 +27,14 @@ import {
 } from './cluster-steps.ts';
 import { expectArchives, expectPartialFile, setCopyLink } from './copy-steps.ts';
 import { expectation } from './expect.ts';
-import { failTasks, fillRootDisk, limitBacklog, setResponse, takeSnapshot } from './guest-troubles.ts';
+import {
+  failTasks,
+  fillRootDisk,
+  writeSteadily,
+  limitBacklog,
+  setResponse,
+  takeSnapshot,
+} from './guest-troubles.ts';
 import { withBlocks } from './inventory.ts';
 import { LINK_SENTENCES } from './link-steps.ts';
 import { migrate, migrationOf } from './migration.ts';
@@ -135,6 +142,13 @@ const sentences: readonly Sentence[] = [
         .addLoad(name, what === 'cpu' || what === 'disk' ? what : 'network', parseDuration(time)),
     shown: true,
   },
+  {
+    pattern: /^(\S+) (reads its disk|is out of memory) for (\w+)$/,
+    act: (s, name, what, time) =>
+      s.labs.serving(name).addLoad(name, what === 'reads its disk' ? 'reads' : 'memory', parseDuration(time)),
+    shown: true,
+  },
+  { pattern: /^(\d+) always writes (\d+) MB\/s$/, act: writeSteadily, shown: true },
   {
     pattern: /^packets of (\S+) (dropped|delivered)$/,
     act: (s, node, how) => s.labs.of(node).dropPackets(node, how === 'dropped'),

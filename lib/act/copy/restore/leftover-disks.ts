@@ -5,6 +5,7 @@ import type { GuestDetail } from '../../../model/cluster/observation.ts';
 import { storageOf } from '../../../model/cluster/volid.ts';
 import type { Copy } from '../../../model/decision.ts';
 import { INTERNAL } from '../../../model/internal.ts';
+import type { StepRecord } from '../../../model/operation.ts';
 import type { StepNote } from '../../../model/step-note.ts';
 import { readOldDisks } from '../../../observe/cluster/old-disks.ts';
 import { shellOutput } from '../../../observe/nodes/shell-reads.ts';
@@ -73,13 +74,42 @@ export async function reportSkippedDisks(
   if (left.length > 0) reportDisks(context, copy, left);
 }
 
-function reportDisks(context: Reporting, remains: Place, volids: readonly string[]): void {
+/**
+ * Call this when a failed restore has left no config. A forced restore deletes a container's old disks just before it
+ * extracts the archive. If it fails earlier, as when it cannot allocate a disk, it deletes only the config.
+ */
+export async function reportStrandedDisks(
+  context: OperationContext,
+  { task }: StepRecord,
+  copy: Place,
+): Promise<void> {
+  const { op, signal } = context;
+  const { overwritten } = op.data;
+  if (overwritten === undefined || overwritten.areLeft || task?.upid == null) return;
+  const api = await quorateApi(context, copy.cluster);
+  const log = await orUnknown(api.taskLog(task.upid, { signal }), signal);
+  if (log === undefined) return reportPossibleDisks(context, copy, overwritten.volids);
+  if (log.some((line) => /^restoring '.*' now/.test(line))) return;
+  overwritten.areLeft = true;
+  report(
+    context,
+    copy.node,
+    `the failed restore has deleted the config of the retired ${guestLabel(copy)}, and left its disks`,
+    freeDisksAdvice(copy.node, overwritten.volids),
+  );
+}
+
+export function freeDisksAdvice(node: string, volids: readonly string[]): string {
   const free = volids.map((volid) => `pvesm free ${shellWord(volid)}`).join(' && ');
+  return `if you need none of their data, run \`${free}\` on ${node}`;
+}
+
+function reportDisks(context: Reporting, remains: Place, volids: readonly string[]): void {
   report(
     context,
     remains.node,
     `the interrupted restore has left disks of ${guestLabel(remains)} that no config refers to`,
-    `if you need none of their data, run \`${free}\` on ${remains.node}`,
+    freeDisksAdvice(remains.node, volids),
   );
 }
 

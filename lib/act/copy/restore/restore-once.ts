@@ -28,7 +28,7 @@ import { assertBridges, replacedNets } from './bridges.ts';
 import { detachFromSource } from './detach.ts';
 import { isIncomplete } from './incomplete-restore.ts';
 import { ownRestoreStatus } from './interrupted-restore.ts';
-import { reportSkippedDisks } from './leftover-disks.ts';
+import { reportSkippedDisks, reportStrandedDisks } from './leftover-disks.ts';
 import { buildRestoreCall } from './restore-call.ts';
 
 /** Attempts one restore. Throws like `restoreCopy`, and throws PveError if the restore fails partway. */
@@ -80,6 +80,7 @@ export async function restoreOnce(
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
     const detail = await readCopy(context, api, copy);
+    if (detail === null) await reportStrandedDisks(context, record, copy);
     // There is no copy, and the retired one that it was to replace is untouched.
     if (detail === null || (action.ownVmid !== undefined && isRetired(detail) && detail.lock === null))
       throw error;

@@ -3,13 +3,9 @@
 import { majorOf } from '../../release.ts';
 import type { World } from '../../world.ts';
 import { parseConfig, parseProperties } from '../config.ts';
-import type { LabCopy } from '../copy.ts';
 import { loadFigures } from '../load.ts';
 import { guestFigures, NO_PRESSURE } from '../view.ts';
 import { newestMachine, qemuOf } from './machine-types.ts';
-
-/** Bytes per millisecond. */
-const BOOT_RATE = 5_000;
 
 /** An entry of …/qemu. */
 export function vmStatus(world: World, node: string, vmid: number): Record<string, unknown> {
@@ -54,17 +50,11 @@ export function vmDetails(world: World, node: string, vmid: number): Record<stri
       : {
           'running-machine': `${newestMachine(world, node)}+pve0`,
           'running-qemu': qemuOf(world, node),
-          diskread: readBytes(world, copy),
-          diskwrite: loadFigures(world, copy).disk,
+          diskread: loadFigures(world, copy).read,
+          diskwrite: loadFigures(world, copy).written,
           ...(copy.mac === null ? {} : { nics: { [`tap${vmid}i0`]: { netin: 70, netout: 516 } } }),
         }),
   };
-}
-
-/** A VM reads from its disks while it boots. */
-function readBytes({ core }: World, { bootedAt, disk }: LabCopy): number {
-  const { bootSeconds = 0 } = disk?.content.system ?? {};
-  return Math.min(core.since(bootedAt), bootSeconds * 1000) * BOOT_RATE;
 }
 
 /** Whether an agent is configured: `1`, `enabled=1`, `1,fstrim_cloned_disks=1` */

@@ -1,0 +1,76 @@
+/** A failback that loses the original's config leaves a running guest, and advice that works. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TaskFailure } from '../../../lib/lab/tasks.ts';
+import type { Stage } from '../../support/harness/stage.ts';
+import { AUTOMATIC, playHome } from './one-guest.ts';
+
+const AWAY = ['cron 2', 'run failover web --planned --to pve2 --yes', 'cron 2'];
+const onAll = (verb: string): string[] => ['pve1', 'pve2', 'pve3'].map((node) => `${verb} ${node}`);
+const blackoutAfter = (seconds: number): string[] => [
+  ...AWAY,
+  'run failback web --yes',
+  `wait ${seconds}s`,
+  ...onAll('kill'),
+  'wait 5m',
+  ...onAll('revive'),
+  'wait 2m',
+  'cron 5',
+];
+
+test('after a blackout that undoes a failback, the previous copy keeps serving and can be adopted', () =>
+  playHome(AUTOMATIC, [
+    ...blackoutAfter(2),
+    'expect running web on pve2',
+    'expect mail /`proxwarden adopt web 1000101`/',
+    'run adopt web 1000101 --yes',
+    'expect exit 0',
+    'cron 3',
+    'expect health web healthy',
+    'expect 1 calls of /1000101.status.(stop|shutdown)/',
+  ]));
+
+test('after a later blackout, the guest runs at home', () =>
+  playHome(AUTOMATIC, [...blackoutAfter(62), 'expect running web on pve1', 'expect health web healthy']));
+
+test('after a blackout that undoes the failback of a VM, it runs or an alert names the way back', () =>
+  playHome({ ...AUTOMATIC, kind: 'qemu' }, [...blackoutAfter(2), 'cron 3', 'expect answers web']));
+
+const OLD_DISK = 'local:101/vm-101-disk-0.raw';
+const NAMES_DISK = 'said /pvesm free local:101.vm-101-disk-0.raw/';
+const hasOldDisk = ({ lab }: Stage): boolean => lab.storages.disks.some(({ volid }) => volid === OLD_DISK);
+
+for (const isFreed of [false, true])
+  test(`a restore that cannot allocate its disk names the old one, and cleanup ${isFreed ? 'spares its successor' : 'does too'}`, (t) =>
+    playHome(AUTOMATIC, [
+      ...AWAY,
+      ({ lab }) =>
+        void t.mock.method(lab.storages, 'nextVolid', () => {
+          throw new TaskFailure('unable to restore CT 101 - disk image already exists');
+        }),
+      'run failback web --yes',
+      'expect exit 1',
+      `expect ${NAMES_DISK}`,
+      'expect no vmid 101',
+      'expect running web on pve2',
+      (stage) => {
+        assert.ok(hasOldDisk(stage));
+        t.mock.restoreAll();
+        if (isFreed) stage.lab.storages.removeDisk(OLD_DISK, 'pve1');
+      },
+      'run failback web --yes',
+      'expect vmid 101 on pve1',
+      'run cleanup web --now --yes web',
+      'expect exit 0',
+      `expect ${isFreed ? 'not ' : ''}${NAMES_DISK}`,
+    ]));
+
+test('a restore that fails after it has deleted the old disk names none', () =>
+  playHome(AUTOMATIC, [
+    ...AWAY,
+    'pve1 reads archives wrongly',
+    'run failback web --yes',
+    (stage) => assert.ok(!hasOldDisk(stage)),
+    `expect not ${NAMES_DISK}`,
+  ]));
