@@ -31,7 +31,7 @@ import { setConfig } from '../operation/read-back.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { recordHandovers } from './record-handovers.ts';
 
-export interface CleanupTerms extends Pick<CleanupInput, 'afterMs'> {
+export interface CleanupTerms extends Pick<CleanupInput, 'afterMs' | 'isManual'> {
   /** Whether an operator has accepted the loss of this data. */
   readonly accepts: (data: UniqueData) => boolean;
 }
@@ -73,10 +73,10 @@ export async function observeForCleanup(context: ActContext, guest: ProtectedGue
 export async function planCleanup(
   context: ActContext,
   input: CleanupInput,
-  { afterMs, accepts }: CleanupTerms,
+  { afterMs, isManual, accepts }: CleanupTerms,
   only = (_old: Copy): boolean => true,
 ): Promise<CleanupPlan> {
-  const { gates, entries } = cleanupPlan({ ...input, afterMs });
+  const { gates, entries } = cleanupPlan({ ...input, afterMs, isManual });
   const checked = entries
     .filter(({ old }) => only(old))
     .map(async (entry): Promise<CleanupEntry> => {

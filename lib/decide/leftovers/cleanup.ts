@@ -1,6 +1,6 @@
 /**
  * Decides which superseded copies an operator may delete, and explains why the others stay. Pure. Nothing is
- * deleted unless the current copy is healthy, has its own usable backup, and has been in service for seven days (unless
+ * deleted unless the current copy is healthy, has a usable backup, and has been in service for seven days (unless
  * the operator skips that wait).
  */
 
@@ -9,7 +9,9 @@ import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-k
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
 import type { ReplicationJob } from '../../model/cluster/replication.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
 import { ownerOfVolume, storageOf } from '../../model/cluster/volid.ts';
+import { recordedArchives } from '../../model/copies/kept-archive.ts';
 import { lineageMatchesGuest, isRetired, parseLineage } from '../../model/copies/lineage.ts';
 import type { Gate, Copy, Verdict } from '../../model/decision.ts';
 import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
@@ -17,9 +19,11 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
 import { configText } from '../../util/text.ts';
 import { DAY_MS, formatDuration, formatSpan, formatUntil } from '../../util/units.ts';
+import { hasReserve, nextArchiveRefusal } from '../backups/archive-space.ts';
 import type { BackupChoice } from '../backups/choose.ts';
-import { summarizeRejections } from '../backups/choose.ts';
-import { unlistedBackupsText } from '../backups/fresh-backup.ts';
+import { chooseBackup, summarizeRejections } from '../backups/choose.ts';
+import { backupSpaceProblem, unlistedBackupsText } from '../backups/fresh-backup.ts';
+import { knownMacs } from '../backups/identity.ts';
 import { replicationObstacle } from '../backups/replicas.ts';
 import { isSameLocation, mayHaveVmid } from '../copies/clusters-and-vmids.ts';
 import { tookOverFrom, type Copies } from '../copies/find-copies.ts';
@@ -47,6 +51,8 @@ export interface CleanupInput extends LeftoverInput {
   readonly replicationJobs?: ReadonlyMap<string, readonly ReplicationJob[]> | undefined;
   /** How long the current copy must have been in service; undefined: seven days. */
   readonly afterMs?: number | undefined;
+  /** An operator has asked for the cleanup, which then also releases the kept archive. */
+  readonly isManual?: boolean | undefined;
 }
 
 /** What a fresh read shows of an old copy. */
@@ -149,9 +155,32 @@ function cleanupGates(input: CleanupInput): Gate[] {
   ];
 }
 
-function backupGate({ guest, observation, backup, now }: CleanupInput, current: Copy): Gate {
-  if (backup.chosen !== null)
-    return pass('backup', `${backup.chosen.volid}, ${formatSpan(now - backup.chosen.at)} old`);
+/**
+ * The backup from which the current copy was restored, if a kept archive leaves no space for a new one. Otherwise the
+ * backup and the cleanup would wait for each other. Its age does not matter, since the old copies are no newer.
+ */
+function standInBackup(
+  { guest, observation, state, now, isManual }: CleanupInput,
+  current: Copy,
+): BackupView | null {
+  const { backups, clusters } = observation;
+  const view = clusters[current.cluster];
+  if (isManual !== true || view === undefined) return null;
+  const isInTheWay = (volid: string): boolean => {
+    const place = { node: current.node, storage: storageOf(volid) };
+    return hasReserve(guest, view, place)
+      ? nextArchiveRefusal({ view, backups }, current, place, 'backup') !== null
+      : backupSpaceProblem(view, place.storage, current, backups) !== null;
+  };
+  if (!recordedArchives(state, guest.name).some(isInTheWay)) return null;
+  const macs = knownMacs(guest, current, observation, state.containers[guest.name]);
+  return chooseBackup(backups, { guest, current, macs, now, wroteUntil: current.since }).chosen;
+}
+
+function backupGate(input: CleanupInput, current: Copy): Gate {
+  const { guest, observation, backup, now } = input;
+  const chosen = backup.chosen ?? standInBackup(input, current);
+  if (chosen !== null) return pass('backup', `${chosen.volid}, ${formatSpan(now - chosen.at)} old`);
   const unlisted = unlistedBackupsText(observation, guest, current);
   if (unlisted !== null)
     return fail(

@@ -1,12 +1,17 @@
 /** Tests what `init` finds out about a cluster that is not in an inventory yet. */
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { surveyCluster, type SurveyDeps } from '../../../lib/features/setup/observe/survey.ts';
 import { detailOf, guestOf, probeOf } from '../../support/decide/parts.ts';
 import { ActEnvironment } from '../act/environment.ts';
 
-test('does not propose a guest as a canary', async (t) => {
+/** `listed` and `reported`: the status of guest 101 in the cluster's list, and on its node. */
+function survey(
+  t: TestContext,
+  listed = 'running',
+  reported: string | null = listed,
+): ReturnType<typeof surveyCluster> {
   const bench = new ActEnvironment(t);
   const { api } = bench;
   const deps: SurveyDeps = {
@@ -15,8 +20,9 @@ test('does not propose a guest as a canary', async (t) => {
       inspect: { ...api.inspect, qdevice: () => Promise.resolve(null) },
       resources: async (options) => ({
         ...(await api.resources(options)),
-        guests: [guestOf('pve1', 101), guestOf('pve1', 102)],
+        guests: [{ ...guestOf('pve1', 101), status: listed }, guestOf('pve1', 102)],
       }),
+      guestDetail: (node, vmid) => Promise.resolve(detailOf(node, vmid, { status: reported })),
       survey: {
         ...api.survey,
         config: (node, { vmid }) =>
@@ -38,7 +44,17 @@ test('does not propose a guest as a canary', async (t) => {
     ports: null,
     progress: () => undefined,
   };
-  const { canaries } = await bench.run(surveyCluster({ cluster: 'home', quorate: true, nodes: [] }, deps));
+  return bench.run(surveyCluster({ cluster: 'home', quorate: true, nodes: [] }, deps));
+}
+
+for (const reported of ['running', 'stopped', null])
+  test(`asks the node about a guest of unknown status, which it reports as ${reported}`, async (t) => {
+    const [guest] = (await survey(t, 'unknown', reported)).guests;
+    assert.deepEqual([guest?.running, guest?.problem !== null], [reported === 'running', reported === null]);
+  });
+
+test('does not propose a guest as a canary', async (t) => {
+  const { canaries } = await survey(t);
   assert.deepEqual(
     canaries.map(({ canary }) => canary),
     ['ping:10.0.0.1', 'tcp:10.0.0.9:2049'],

@@ -1,7 +1,8 @@
-/** A failback that loses the original's config leaves a running guest, and advice that works. */
+/** A failback that goes wrong leaves a running guest, and advice that works. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Storages } from '../../../lib/lab/storage/storage.ts';
 import { TaskFailure } from '../../../lib/lab/tasks.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { AUTOMATIC, playHome } from './one-guest.ts';
@@ -34,7 +35,7 @@ test('after a blackout that undoes a failback, the previous copy keeps serving a
 test('after a later blackout, the guest runs at home', () =>
   playHome(AUTOMATIC, [...blackoutAfter(62), 'expect running web on pve1', 'expect health web healthy']));
 
-test('after a blackout that undoes the failback of a VM, it runs or an alert names the way back', () =>
+test('after a blackout that undoes the failback of a VM, it serves again', () =>
   playHome({ ...AUTOMATIC, kind: 'qemu' }, [...blackoutAfter(2), 'cron 3', 'expect answers web']));
 
 const OLD_DISK = 'local:101/vm-101-disk-0.raw';
@@ -45,8 +46,8 @@ for (const isFreed of [false, true])
   test(`a restore that cannot allocate its disk names the old one, and cleanup ${isFreed ? 'spares its successor' : 'does too'}`, (t) =>
     playHome(AUTOMATIC, [
       ...AWAY,
-      ({ lab }) =>
-        void t.mock.method(lab.storages, 'nextVolid', () => {
+      () =>
+        void t.mock.method(Storages.prototype, 'nextVolid', () => {
           throw new TaskFailure('unable to restore CT 101 - disk image already exists');
         }),
       'run failback web --yes',
@@ -57,7 +58,12 @@ for (const isFreed of [false, true])
       (stage) => {
         assert.ok(hasOldDisk(stage));
         t.mock.restoreAll();
-        if (isFreed) stage.lab.storages.removeDisk(OLD_DISK, 'pve1');
+        const { disks } = stage.lab.storages;
+        if (isFreed)
+          disks.splice(
+            disks.findIndex(({ volid }) => volid === OLD_DISK),
+            1,
+          );
       },
       'run failback web --yes',
       'expect vmid 101 on pve1',
@@ -74,3 +80,21 @@ test('a restore that fails after it has deleted the old disk names none', () =>
     (stage) => assert.ok(!hasOldDisk(stage)),
     `expect not ${NAMES_DISK}`,
   ]));
+
+for (const isFull of [true, false])
+  test(`cleanup ${isFull ? 'needs no new backup that cannot fit' : 'needs a new backup that would fit'} beside the kept archive`, () =>
+    playHome(AUTOMATIC, [
+      'cron 2',
+      'kill pve1',
+      'cron 5',
+      'plug pve1 on',
+      'wait 2m',
+      'cron 2',
+      `after /POST .*lxc.101.status.start/: ${isFull ? 'fill nas' : 'each dump of 101 fails with broken pipe'}`,
+      'run failback web --original-vmid --yes',
+      'expect running web on pve1',
+      'wait 3d',
+      'run cleanup web --now --backups --yes web',
+      `expect copies web ${isFull ? 1 : 2}`,
+      ({ lab }) => assert.ok(lab.storages.archives.some((each) => each.vmid === 1_000_101 && each.protected)),
+    ]));

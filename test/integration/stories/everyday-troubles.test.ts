@@ -297,3 +297,36 @@ test('a dead copy of the name server is verified at its last address, and replac
     },
     ['cron 2', 'break web on pve2', 'kill pve1', 'cron 6', 'expect running web on pve3'],
   ));
+
+test('neither the restart nor the rollback of a VM with a slow shutdown counts as a start by its owner', () =>
+  playHome({ ...AUTOMATIC, kind: 'qemu', shutdownSeconds: 150 }, [
+    'cron 2',
+    'each restore of 101 fails with unsupported version',
+    'break web',
+    'cron 7',
+    'expect 2 calls of /qemu.101.status.start/',
+    (stage) => assert.equal(stage.state().containers['web']?.starts?.first, undefined),
+  ]));
+
+for (const kind of KINDS)
+  test(`the rollback advice for a guest (${kind}) on ZFS mentions newer snapshots, and no failover is promised`, () =>
+    playHome(
+      {
+        ...AUTOMATIC,
+        kind,
+        world: {
+          storages: [
+            { id: 'local', type: 'zfspool', content: ['rootdir', 'images'] },
+            { id: 'nas', type: 'nfs', content: ['backup'], shared: true },
+          ],
+        },
+      },
+      [
+        'cron 2',
+        'snapshot before of 101',
+        'break web',
+        'cron 7',
+        'expect mail /newer snapshots first.* rollback 101 before/',
+        'expect 0 mails of /will be failed over/',
+      ],
+    ));

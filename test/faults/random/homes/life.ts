@@ -275,7 +275,9 @@ class Life {
       const [free = Infinity, pool = Infinity] = ['local', poolOf(home.layout)].map((id) =>
         home.lowest.get(`${name}/${id}`),
       );
-      const reserve = share * reserveOf(isZfs ? 0 : system);
+      // On ZFS, the guests share the system disk. Without archives there, only restores take its space.
+      const isOnlyPool = isZfs && backupsOn !== 'local';
+      const reserve = share * (isOnlyPool ? POOL_RESERVE : reserveOf(isZfs ? 0 : system));
       // Nothing can stop the owner's job, so an alert must name it.
       const isOwnersFault =
         backupsOn === 'local' && jobKeeps !== null && /\bjob nightly\b/.test(this.#toldSince(0));
