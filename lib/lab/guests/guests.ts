@@ -32,6 +32,7 @@ export class Guests {
   #byAddress: Map<string, LabCopy[]> | undefined;
   /** By hostname: the node on which the guest's services fail; null: on every node. */
   readonly #broken = new Map<string, string | null>();
+  readonly #detached = new Map<string, number>();
   /** Network namespaces of VMs, by node and vmid. They persist after the VM stops. */
   readonly namespaces = new Set<string>();
   readonly starts: Starts;
@@ -294,6 +295,12 @@ export class Guests {
     this.#world.core.changed();
   }
 
+  /** No packet reaches the node's guests that have started by `until`: Infinity for a lost VLAN, now for a new bridge. */
+  detach(node: string, until: number): void {
+    this.#detached.set(node, until);
+    this.#world.core.changed();
+  }
+
   #isBroken({ hostname, node }: { readonly hostname: string; readonly node: string }): boolean {
     const where = this.#broken.get(hostname);
     return where === null || where === node;
@@ -304,7 +311,8 @@ export class Guests {
       ({ state }) => state !== 'prelaunch',
     );
     return guests.map((copy) => {
-      const reachable = this.#world.nodes.get(copy.node).network === 'up' && !copy.linkDown;
+      const linkDown = copy.linkDown || copy.bootedAt <= (this.#detached.get(copy.node) ?? -Infinity);
+      const reachable = this.#world.nodes.get(copy.node).network === 'up' && !linkDown;
       const up = reachable && this.isBooted(copy) && !this.#isBroken(copy);
       const upForMs =
         this.#world.core.since(copy.bootedAt) - (copy.disk?.content.system?.bootSeconds ?? 0) * 1000;
@@ -313,7 +321,7 @@ export class Guests {
         node: copy.node,
         hostname: copy.hostname,
         mac: identityOf(copy),
-        ...(copy.linkDown ? { linkDown: true } : {}),
+        ...(linkDown ? { linkDown: true } : {}),
         services: servicesOf(copy).map((service) => ({
           ...service,
           up: up && upForMs >= (service.startSeconds ?? 0) * 1000,

@@ -23,14 +23,13 @@ const faults = new WeakMap<Stage, { verb: string; vmid: number; node: string; er
 export function failTasks(stage: Stage, verb = '', vmid = '', node = '', error = ''): void {
   const all = verb === '' ? [] : [...(faults.get(stage) ?? []), { verb, vmid: Number(vmid), node, error }];
   faults.set(stage, all);
-  stage.lab.failTasks(
-    (task) =>
-      all.find(
-        (each) =>
-          task.type.slice(2) === each.verb &&
-          Number(task.id) % 100_000 === each.vmid &&
-          [task.node, ''].includes(each.node),
-      )?.error,
+  stage.lab.failTasks((task) =>
+    all.find(
+      (each) =>
+        task.type.slice(2) === each.verb &&
+        Number(task.id) % 100_000 === each.vmid &&
+        [task.node, ''].includes(each.node),
+    ),
   );
 }
 

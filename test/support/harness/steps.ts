@@ -38,6 +38,7 @@ import {
 import { withBlocks } from './inventory.ts';
 import { LINK_SENTENCES } from './link-steps.ts';
 import { migrate, migrationOf } from './migration.ts';
+import { NODE_TROUBLE, troubleNode } from './node-troubles.ts';
 import { ownerActs } from './owner.ts';
 import { crashOf, deathOfSave, hangOf, saveOf, startOf, stopOf, wordOf } from './people.ts';
 import { PHONE_SENTENCES } from './phone-steps.ts';
@@ -130,6 +131,7 @@ const sentences: readonly Sentence[] = [
     act: failTasks,
     shown: true,
   },
+  { pattern: NODE_TROUBLE, act: troubleNode, shown: true },
   { pattern: /^tasks well$/, act: (s) => failTasks(s), shown: true },
   { pattern: /^snapshot (\S+) of (\d+)(?:, (\w+) ago)?$/, act: takeSnapshot, shown: true },
   { pattern: /^disk of (\d+) is (\d+)% full$/, act: fillRootDisk, shown: true },

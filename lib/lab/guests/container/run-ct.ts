@@ -47,7 +47,7 @@ export const containers: PowerDriver = {
       const copy = guests.copy(node, vmid);
       if (copy === undefined) return;
       const takesMs = guests.shutdownMs(vmid) ?? TIMES.shutdown;
-      // Without force, Proxmox waits twice (its source; unmeasured).
+      // Without force, Proxmox waits twice.
       const patienceMs = seconds * (force ? 1 : 2) * 1000;
       if (takesMs > patienceMs && !force) {
         core.after(takesMs, () => {
