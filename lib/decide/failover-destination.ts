@@ -1,6 +1,7 @@
 /** Chooses the node, the vmid and the epoch of the copy that a failover creates. Pure. */
 
 import type { ArchivedConfig } from '../model/cluster/guest-config.ts';
+import { nodeKey } from '../model/cluster/node-key.ts';
 import type { ClusterView } from '../model/cluster/observation.ts';
 import type { BackupView } from '../model/cluster/storage.ts';
 import type { Gate, Copy } from '../model/decision.ts';
@@ -9,6 +10,7 @@ import type { Candidate, CandidateData } from './candidates.ts';
 import { homeOf } from './copies/home.ts';
 import { nextEpoch, nextVmid, vmidInOtherCluster, vmidsOutside } from './copies/next-copy.ts';
 import type { GuestCase } from './decision-input.ts';
+import { isSick } from './health/sick-node.ts';
 import { withStandbyAdvice } from './standby/in-the-way.ts';
 import { nodesOccupiedByGroup } from './target/anti-affinity.ts';
 import { formerDisks } from './target/disk-layout.ts';
@@ -102,6 +104,7 @@ function targetSearch(input: GuestCase, move: Move, vmidIn: PlacementInput['vmid
     reserved: input.reserved,
     apart: nodesOccupiedByGroup({ ...input, keepApart: input.inventory.keepApart, guests: input.neighbours }),
     state: input.state,
+    isSick: (target) => isSick(input, { node: nodeKey(target) }),
     home:
       home === null ? undefined : homeTarget(home, { ...input, sourceAlive, asked: request !== undefined }),
     unreadable: nodesUnableToRead(input, current, backup),

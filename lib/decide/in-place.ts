@@ -135,7 +135,8 @@ export function withInPlaceAdvice(
   const { cause, steps } = mayStart
     ? startAdvice(guestCase, current, detail)
     : rebootAdvice(guestCase, current, futileMove);
-  return advise(cause, steps, { [INTERNAL]: { ...auto[INTERNAL], mayStart } });
+  const firstTry = cause === null ? guestCommand(current, mayStart ? 'start' : 'reboot') : undefined;
+  return advise(cause, steps, { [INTERNAL]: { ...auto[INTERNAL], mayStart, firstTry } });
 }
 
 interface InPlaceAdvice {

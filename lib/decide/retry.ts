@@ -3,6 +3,7 @@
 import { guestCommand } from '../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../model/cluster/guest-lookup.ts';
 import type { Gate } from '../model/decision.ts';
+import type { GuestState } from '../model/state/state.ts';
 import { DAY_MS, formatDuration, HOUR_MS, MINUTE_MS } from '../util/units.ts';
 import { displacedCopy } from './copies/never-ran.ts';
 import type { GuestCase } from './decision-input.ts';
@@ -16,11 +17,23 @@ const PAUSE = { firstMs: 2 * MINUTE_MS, lastMs: 2 * HOUR_MS } as const;
 /** One failed move may be a passing fault. */
 export const TRIES_BEFORE_ALERT = 2;
 
+/** A preflight may just know more than its poll. After this many refusals, the two disagree. */
+const MAX_REFUSALS = 3;
+
+/** Whether a refusal by the preflight counts as a failed attempt, so that it is not repeated in every poll. */
+export function keepsBeingRefused({ refusals = 0 }: Pick<GuestState, 'refusals'>): boolean {
+  return refusals >= MAX_REFUSALS;
+}
+
 /** The gates against failovers that repeat. */
 export function repetitionGates(input: GuestCase, isNodeOffline: boolean): (Gate | null)[] {
   const { undone, lastFailoverAt } = input.record;
   const flapping = flappingGate(input);
-  if (isNodeOffline) return [flapping, undone && retryGate(input, undone.at, fenceBackoffMs(undone.times))];
+  if (isNodeOffline)
+    return [
+      flapping,
+      undone && retryGate(input, undone.at, fenceBackoffMs(undone.times), keepsBeingRefused(input.record)),
+    ];
   const nowhere = startsNowhereGate(input);
   if (nowhere !== null || undone === null) return [nowhere ?? flapping];
   const [first = 0] = failoversWithinDay(input.record, input.now);

@@ -5,12 +5,16 @@ import { archiveOf } from '../model/cluster/volid.ts';
 import { plannedSource } from '../model/copies/copy-source.ts';
 import { reusableCopies, withoutReusableCopies } from './copies/reusable.ts';
 import type { GuestCase } from './decision-input.ts';
-import { decideFailover, type FailoverOutcome } from './failover.ts';
+import type { FailoverOutcome } from './failover.ts';
+import { decideFreshFirst } from './fresh-first.ts';
 
 /** Like `decideFailover`, as if the kept copies were not there. */
 export function decideWithReusableCopy(input: GuestCase): FailoverOutcome {
   const usable = reusableCopies(input);
-  const outcome = decideFailover({ ...input, observation: withoutReusableCopies(input.observation, usable) });
+  const outcome = decideFreshFirst({
+    ...input,
+    observation: withoutReusableCopies(input.observation, usable),
+  });
   const { action } = outcome;
   const kept = usable.find(({ cluster, vmid }) => cluster === action?.target.cluster && vmid === action.vmid);
   if (action === null || kept === undefined) return outcome;

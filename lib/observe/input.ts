@@ -26,6 +26,8 @@ export interface ObserveInput {
   readonly suspects?: readonly { readonly cluster: string; readonly node: string }[] | undefined;
   /** false: skips backups, which take a while to read. Default true. */
   readonly backups?: boolean | undefined;
+  /** Reads the snapshots of every failing guest, and not just of those that are due for a move. */
+  readonly snapshots?: true;
   /**
    * Reads only what a start needs. `stop`: a copy is still running, and the observation shows whether the start
    * after its stop would be too slow.

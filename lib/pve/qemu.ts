@@ -37,12 +37,11 @@ export function standstillOf({
 }
 
 /** Undefined: QEMU does not report it. */
-export function diskCountersOf({
-  'running-qemu': version,
-  diskread,
-  diskwrite,
-}: z.infer<typeof GuestStatusReply>): Pick<GuestDetail, 'diskBytes' | 'writtenBytes'> | undefined {
-  return version === undefined || diskread === undefined || diskwrite === undefined
+export function diskCountersOf(
+  { 'running-qemu': version, diskread, diskwrite }: z.infer<typeof GuestStatusReply>,
+  type: GuestDetail['type'],
+): Pick<GuestDetail, 'diskBytes' | 'writtenBytes'> | undefined {
+  return (type === 'qemu' && version === undefined) || diskread === undefined || diskwrite === undefined
     ? undefined
     : { diskBytes: diskread + diskwrite, writtenBytes: diskwrite };
 }

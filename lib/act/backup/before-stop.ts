@@ -14,7 +14,7 @@ import { assertArchiveFits } from '../operation/reserve.ts';
 import { runStep, type OperationContext, quorateApi } from '../operation/steps.ts';
 import { assertMayPull, copyingAdvice } from './copy-archive.ts';
 import { storageOfMove } from './destination.ts';
-import { withLastBackupAdvice } from './last-backup-advice.ts';
+import { fallsBack, withLastBackupAdvice } from './last-backup-advice.ts';
 import { pbsAcceptsBackups } from './pbs-write-check.ts';
 import { createBackup } from './vzdump.ts';
 
@@ -44,6 +44,7 @@ export async function ensureBackupPossible(
     return true;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
+    if (fallsBack(action, error)) return true;
     throw await withLastBackupAdvice(context, action, error, 'backup');
   }
 }

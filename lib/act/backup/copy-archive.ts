@@ -128,11 +128,12 @@ export function transferStep(backup: NewBackup): Step {
 }
 
 /** The step of a move that copies the source's backup to the target, if it needs one. The move continues with that. */
-export function moveTransferSteps({ from, target, takes }: FailoverAction): Step[] {
+export function moveTransferSteps({ from, target, takes, lastBackup }: FailoverAction): Step[] {
   if (takes?.copy === undefined) return [];
   const to = { node: target.node, storage: takes.copy.storage };
   const run: Step['run'] = async (context) => {
     const { data, id } = context.op;
+    if (data.volid === lastBackup) return { note: `${to.node} already has ${lastBackup}`, result: 'skipped' };
     if (data.ownBackup === undefined) throw new FailedError(`the journal of ${id} names no backup`);
     // The copy may take an hour, in which the owner or a reboot can start the source.
     const assertWanted = async (): Promise<void> => {

@@ -51,6 +51,8 @@ export interface TaskRequest {
   readonly readSpace?: () => Promise<TaskRecord['space']>;
   /** Stops waiting for the task as soon as the cluster reports its node offline, because only the result is needed. */
   readonly endsWithNode?: boolean;
+  /** Replaces the limit that depends on the task's progress. */
+  readonly limitMs?: number;
   /** The storage and size, to estimate the task's duration: PVE's task logs for containers show no percentage. */
   readonly work?: Pick<ArchiveTask, 'storage' | 'bytes'>;
 }

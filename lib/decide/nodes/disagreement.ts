@@ -14,11 +14,16 @@ export function endpointDisagreement(view: ClusterView, node?: string): string |
   const differing = others.find((e) => !sameNames(e.online, first?.online ?? []));
   if (first !== undefined && differing !== undefined)
     return `the nodes of cluster ${view.cluster} disagree (${membershipText(first)}; ${membershipText(differing)})`;
-  const seen = view.nodes.find((n) => n.name === node);
-  if (node === undefined || !view.quorate || seen?.online !== false) return null;
-  return seen.apiAnswers === true || view.endpoints.some((e) => e.ok && e.node === node)
+  return node !== undefined && isOutsideCluster(view, node)
     ? `cluster ${view.cluster} reports ${node} as offline although its API responds`
     : null;
+}
+
+/** Whether a node responds, although a quorate cluster lists it as offline. */
+export function isOutsideCluster(view: ClusterView | null | undefined, node: string): boolean {
+  const seen = view?.nodes.find(({ name }) => name === node);
+  if (view?.quorate !== true || view.standalone || seen?.online !== false) return false;
+  return seen.apiAnswers === true || view.endpoints.some((e) => e.ok && e.node === node);
 }
 
 function sameNames(a: readonly string[], b: readonly string[]): boolean {

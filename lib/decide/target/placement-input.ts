@@ -43,6 +43,7 @@ export interface PlacementInput {
   readonly reserved: Reservations;
   /** Nodes that other members of the guest's `keepApart` groups use. */
   readonly apart: readonly OccupiedNode[];
+  readonly isSick?: (target: Target) => boolean;
   /** The state with the nodes' maintenance; undefined: only Proxmox VE's own maintenance mode counts. */
   readonly state?: Pick<State, 'maintenance'> | undefined;
   /** The copy already exists as a standby: it needs no backup, disk space or new vmid. */

@@ -5,7 +5,7 @@
 
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Hook } from '../../model/inventory/references.ts';
-import { DEFAULT_REBOOT_GRACE_MS } from '../../model/inventory/update-limit.ts';
+import { DEFAULT_GRACE_MS, DEFAULT_REBOOT_GRACE_MS } from '../../model/inventory/update-limit.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import type { ParsedFile } from '../read/parsed-file.ts';
 import type { GuestInput, Settings } from '../schema/guest.ts';
@@ -164,7 +164,7 @@ function thresholdsOf(
   | 'nodeGraceMs'
 > {
   // Short intervals get default grace periods. With one run a minute, reaching the failure threshold takes as long.
-  const graceMs = hasShortInterval ? 2 * MINUTE_MS : 0;
+  const graceMs = hasShortInterval ? DEFAULT_GRACE_MS : 0;
   const rebootGraceMs = get((s) => s.rebootGrace);
   return {
     failureThreshold: get((s) => s.failureThreshold) ?? 3,

@@ -94,7 +94,7 @@ export function isPlainStart(
 async function withPlannedReads(
   view: ClusterView,
   plan: DetailPlan,
-  { state, backups }: ObserveInput,
+  { state, backups, snapshots }: ObserveInput,
   deps: ViewDeps,
 ): Promise<ClusterView> {
   const { name, pair } = deps.cluster;
@@ -110,12 +110,10 @@ async function withPlannedReads(
     readPowerTasks(view, new Set(pair === undefined ? plan.failing.get(name) : [pair.node]), deps),
     versions,
     readBootTimes(view, deps),
-    ...(backups === false
+    ...(backups === false ? [] : [readRunningBackups(view, new Set(plan.moving.get(name)), deps)]),
+    ...(backups === false && snapshots !== true
       ? []
-      : [
-          readRunningBackups(view, new Set(plan.moving.get(name)), deps),
-          readSnapshots(view, plan.assessments, state, deps),
-        ]),
+      : [readSnapshots(view, plan.assessments, state, deps, snapshots)]),
     ...(isDue
       ? [
           readPrivileges(view, versions, deps),

@@ -19,6 +19,7 @@ export async function readSnapshots(
   }: Pick<ViewDeps, 'signal'> & {
     readonly api: { readonly inspect: Pick<ViewDeps['api']['inspect'], 'snapshots'> };
   },
+  isRequested = false,
 ): Promise<Reading> {
   const reads = assessments.map(async ({ guest, verdict, copies: { current } }) => {
     const record = containers[guest.name];
@@ -26,7 +27,7 @@ export async function readSnapshots(
       return [];
     const mayMove =
       verdict.kind === 'unhealthy'
-        ? record.failures + 1 >= guest.failureThreshold
+        ? isRequested || record.failures + 1 >= guest.failureThreshold
         : outageFailoverReason(record) !== null;
     if (!mayMove) return [];
     // A list that cannot be read must not keep a failed service down.

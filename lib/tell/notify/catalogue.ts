@@ -208,6 +208,7 @@ const CAUSES = {
       `Before a reboot or shutdown, run \`proxwarden maintenance --node ${name} --for 9h\` to avoid this alert.`,
     ],
   },
+  'sick-node': { title: (facts) => `${are(facts)} down because of ${facts.name}` },
   'awaits-confirmation': { title: ({ name }) => `guests on ${name} wait for your confirmation` },
   'awaits-node': { title: ({ guests, name }) => `${guests} cannot start without ${name}` },
   'still-down': { title: (facts) => `${are(facts)} still down` },

@@ -19,6 +19,7 @@ export const RISKS: Readonly<Record<string, (guests: string, subject?: string) =
   'drill-failed': (guests) => `the test restore of ${guests} has failed`,
   'endpoint-missing': () => 'ProxWarden lacks the address of a node',
   'endpoint-moved': () => 'a node has a new address',
+  'node-outside': () => 'a node responds, but is outside the cluster',
   'node-unlisted': () => 'a new node is not set up in ProxWarden',
   'privilege-missing': () => 'ProxWarden lacks privileges in Proxmox VE',
   'standby-old': (guests) => `no current standby for ${guests}`,

@@ -334,6 +334,14 @@ export const WORLDS: readonly Fault[] = [
   ],
   ['unread', (p) => trap(p, /GET .cluster.backup /, () => reply(null, 500, 'no such thing'))],
   [
+    'node-outside',
+    (p) =>
+      void p.meanwhile.push((lab, clock) => {
+        lab.link('pve3', false);
+        return clock.sleep(20_000);
+      }),
+  ],
+  [
     'node-offline',
     (p) => {
       dead(p, 'pve6');

@@ -67,9 +67,18 @@ const rows: (readonly [string, Decision['kind'], RegExp, World])[] = [
     dueWorld().but((w) => w.busy.set('dns', 'op-1')),
   ],
   [
-    'a start in place passes the same gates',
+    'the error state forbids a restart in place',
     'blocked',
-    /cooldown/,
+    /error state/,
+    world()
+      .answers('dns', 'refused')
+      .failed()
+      .record('dns', { error: { at: NOW, reason: 'no space', operation: 'op-1' } }),
+  ],
+  [
+    'the cooldown allows a restart in place',
+    'restart',
+    /one attempt/,
     world()
       .answers('dns', 'refused')
       .failed()

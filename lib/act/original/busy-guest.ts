@@ -1,9 +1,9 @@
 /**
- * Delays the hard stop of a busy VM. It may be installing updates or checking its disks, and a hard stop would damage
+ * Delays the hard stop of a busy guest. It may be installing updates or checking its disks, and a hard stop would damage
  * it. In that state it neither serves clients nor responds to a shutdown request.
  */
 
-import { BUSY_BYTES_PER_SECOND, isUpdateRate } from '../../decide/health/activity.ts';
+import { busyGraceLeftMs, BUSY_BYTES_PER_SECOND, isUpdateRate } from '../../decide/health/activity.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
@@ -21,10 +21,10 @@ function rateOf(counter: 'diskBytes' | 'writtenBytes', last: GuestDetail, now: G
 }
 
 /**
- * Waits until the VM is idle, for at most the time that an update may take. `before`: its status before the
+ * Waits until the guest is idle, for at most the time that an update may take. `before`: its status before the
  * shutdown was requested. Throws FailedError if its service passes its checks again.
  */
-export async function waitUntilVmIdle(
+export async function waitUntilIdle(
   context: OperationContext,
   cluster: string,
   before: GuestDetail,
@@ -41,11 +41,9 @@ export async function waitUntilVmIdle(
     const isUpdating =
       op.action?.mode !== 'by-hand' && isUpdateRate(rateOf('writtenBytes', last, now), now, usualWriteRate);
     const limitMs = isUpdating ? updateLimitMs(guest) : guest.rebootGraceMs;
-    if (rate < BUSY_BYTES_PER_SECOND || now.readAt - since >= limitMs) return;
-    if (probesPass(guest, await recheck(context)))
-      throw new FailedError(
-        `${guestLabel(now)} on ${node} passes its checks again, so it was not powered off`,
-      );
+    const isBusy = rate >= BUSY_BYTES_PER_SECOND && now.readAt - since < limitMs;
+    if (now.status === 'stopped' || !(isBusy || isBusyContainer(context, now))) return;
+    await assertStillFailing(context, now);
     if (last === before)
       reporter.report({
         kind: 'note',
@@ -56,4 +54,18 @@ export async function waitUntilVmIdle(
     last = now;
     await runtime.clock.sleep(POLL_INTERVAL_MS, signal);
   }
+}
+
+/** On ZFS a container shows no writes, but the polls also see its CPU. */
+function isBusyContainer({ guest, op, state, runtime }: OperationContext, { type }: GuestDetail): boolean {
+  if (type === 'qemu' || op.action?.mode === 'by-hand') return false;
+  return busyGraceLeftMs(guest, state.read().containers[guest.name] ?? {}, runtime.clock.now()) > 0;
+}
+
+/** Throws FailedError if the guest passes its checks again. */
+export async function assertStillFailing(context: OperationContext, detail: GuestDetail): Promise<void> {
+  if (probesPass(context.guest, await recheck(context)))
+    throw new FailedError(
+      `${guestLabel(detail)} on ${detail.node} passes its checks again, so it was not powered off`,
+    );
 }

@@ -1,0 +1,42 @@
+/** Words the command that moves the failing guests off an online node, and the data that it may lose. Pure. */
+
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import type { Situation } from '../../model/situation.ts';
+import { listed } from '../../util/text.ts';
+import { DAY_MS, formatMoment, HOUR_MS } from '../../util/units.ts';
+import { failoverNodeCommand } from '../remedies/failed-node.ts';
+import { chooseBackup, LATEST_BACKUP } from './choose.ts';
+import { createdAtByHostClock } from './clocks.ts';
+import { knownMacs } from './identity.ts';
+import { backupsForTargets } from './storages.ts';
+
+/** The backups keep aging, and the command must work until the first reminder replaces it. */
+const READ_WITHIN_MS = 4 * HOUR_MS;
+
+export function leaveNodeAdvice(
+  node: Target,
+  guests: readonly { readonly guest: ProtectedGuest; readonly current: Copy }[],
+  { inventory, observation, state, now }: Situation,
+): string {
+  const saved = guests.flatMap(({ guest, current }) => {
+    const macs = knownMacs(guest, current, observation, state.containers[guest.name]);
+    const backups = backupsForTargets(guest, current, guest.nodes, observation);
+    const { chosen, tooOld } = chooseBackup(backups, { guest, current, macs, now });
+    const backup = chosen ?? tooOld;
+    if (backup === null) return [];
+    const at = createdAtByHostClock(backup);
+    return { guest, at, isTooOld: chosen === null || now - at + READ_WITHIN_MS > guest.backup.maxAgeMs };
+  });
+  const command = failoverNodeCommand(inventory, node);
+  if (saved.length === 0)
+    return `run \`${command}\` once it can create backups, because no earlier one is usable`;
+  const oldest = Math.min(...saved.map(({ at }) => at));
+  const days = Math.ceil((now - oldest + READ_WITHIN_MS) / DAY_MS);
+  const accept = saved.some(({ isTooOld }) => isTooOld) ? ` --accept-data-loss ${days}d` : '';
+  const unsaved = guests.flatMap(({ guest }) =>
+    saved.some((each) => each.guest === guest) ? [] : guest.name,
+  );
+  const rest = unsaved.length === 0 ? '' : `. There is no usable backup of ${listed(unsaved)}`;
+  return `run \`${command} --backup ${LATEST_BACKUP}${accept}\`. A guest whose fresh backup fails then loses at most its changes since ${formatMoment(oldest, now)}${rest}`;
+}

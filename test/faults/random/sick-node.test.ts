@@ -1,0 +1,115 @@
+/**
+ * Invariants 27 and 28 in random homes: pve1 stays online, but its guests fail because of it.
+ *   SEED=7,8 replays stories, and RUNS=100 plays new ones.
+ */
+
+import assert from 'node:assert/strict';
+import { randomInt } from 'node:crypto';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { RUNS, SEED } from '../../support/switches.ts';
+import { onNode } from './default-setup/terminal.ts';
+import { inSickHome, recoveryCommands, type SickHome } from './sick-node/home.ts';
+
+const SAMPLE = [1, 2, 3, 4];
+const MAX_MESSAGES = 10;
+
+const FAULTS = {
+  vlan: (home) => home.step('pve1 loses its VLAN'),
+  bridge: (home) => home.step('pve1 restarts its bridge'),
+  'dead pool': (home) => home.step('pve1 loses its pool'),
+  'full pool': (home) =>
+    home.step(
+      'a pool may run full',
+      'fill local-lvm on pve1',
+      ...home.apps.map((name) => `break ${name} on pve1`),
+    ),
+  'no start': (home) => home.step('pve1 starts no guest'),
+  async 'hung mount'(home) {
+    await home.step('mount of media hangs on pve1');
+    await home.minutes(5);
+    for (const name of home.apps) home.breakUntilRestart(name);
+  },
+  async 'outside corosync'(home) {
+    await home.step('link of pve1 cut');
+    for (const name of home.apps) home.breakUntilRestart(name);
+  },
+} satisfies Record<string, (home: SickHome) => Promise<void>>;
+
+const stories = fc.record({
+  fault: fc.constantFrom(...Object.entries(FAULTS)),
+  guests: fc.integer({ min: 1, max: 10 }),
+  hasDependency: fc.boolean(),
+  nodes: fc.constantFrom(2, 3),
+  setup: fc.constantFrom('cron', 'init'),
+  isSpareEmpty: fc.constantFrom(false, false, true),
+});
+
+/** While app0 is down, the other guests of pve1 return an error page, wherever they run. */
+function shareDependency(home: SickHome): void {
+  const { responses } = home.stage.network;
+  for (const name of home.apps.slice(1))
+    if (home.down.includes('app0')) responses?.set(name, { status: 502 });
+    else responses?.delete(name);
+}
+
+/** Follows the steps of one alert in their order, until the guests serve or a later alert replaces it. */
+async function obey(home: SickHome, text: string): Promise<void> {
+  const asked = home.requests.length;
+  if (/corosync|network between|network cable/.test(text)) return home.step('link of pve1 mended');
+  const inPlace = text.match(/(?<=`)pct (start|reboot) \d+(?=`)/g) ?? [];
+  for (const command of inPlace) await onNode(home.stage, 'pve1', command);
+  if (inPlace.length > 0) await home.minutes(2, () => home.down.length === 0);
+  for (const command of recoveryCommands(text)) {
+    if (home.down.length === 0 || home.requests.length > asked) return;
+    const { code, output } = await home.type(command);
+    // A fresh backup of one guest is worth a try, and its failure names the command that accepts the loss.
+    const accepting =
+      code === 0 ? undefined : recoveryCommands(output).find((each) => each.includes('--backup'));
+    assert.equal(
+      accepting === undefined ? code : (await home.type(accepting)).code,
+      0,
+      `${command}: ${output.slice(-600)}`,
+    );
+  }
+}
+
+const seeds =
+  SEED?.split(',').map(Number) ??
+  (RUNS === undefined ? SAMPLE : Array.from({ length: Number(RUNS) }, () => randomInt(2 ** 31)));
+for (const seed of seeds)
+  for (const {
+    fault: [name, begin],
+    ...layout
+  } of fc.sample(stories, { seed, numRuns: 1, unbiased: true }))
+    test(`SEED=${seed}: ${name} ${JSON.stringify(layout)}`, (t) =>
+      inSickHome(layout, async (home) => {
+        home.onTick = () => {
+          assert.ok(home.stage.lab.storages.hung.freeWorkers('pve1') > 0, 'pve1 has no API worker left');
+          if (layout.hasDependency) shareDependency(home);
+        };
+        await begin(home);
+        const asks = (from: number) =>
+          home.inbox
+            .slice(from)
+            .findLast(
+              ({ text }) => recoveryCommands(text).length > 0 || /corosync|network between/.test(text),
+            );
+        for (let [round, read] = [0, 0]; ; round += 1) {
+          await home.minutes(15, () => home.down.length === 0 || asks(read) !== undefined);
+          if (home.down.length === 0) break;
+          const alert = asks(read);
+          assert.ok(
+            alert !== undefined,
+            `after 15 minutes, no alert names a command for ${home.down.join()}`,
+          );
+          assert.ok(round < 3, 'the advice does not end');
+          read = home.inbox.length;
+          await obey(home, alert.text);
+        }
+        await home.minutes(2);
+        const titles = home.inbox.map(({ title }) => title);
+        t.diagnostic(titles.join(' | '));
+        assert.deepEqual([...home.harmed, ...home.faults], []);
+        assert.ok(titles.length <= MAX_MESSAGES, titles.join('\n'));
+      }));
