@@ -1,4 +1,4 @@
-# Runs check-and-failover on a schedule. GitHub starts it every five minutes at best, so failures are detected late; prefer
+# Runs check-and-failover on a schedule. GitHub can leave hours between its jobs, so failures are detected late; prefer
 # `proxwarden install` (systemd or cron). ProxWarden measures the time between runs, so `interval` needs no change.
 # The token is a file on the runner (api.token: file:…), so no secret is stored in GitHub.
 # Nothing runs until the repository variable PROXWARDEN is set to "on".
