@@ -24,10 +24,21 @@ export function resolveSecret(
   context: ResolveContext,
 ): SecretRef {
   if (ref.kind !== 'file' || isAbsolute(ref.path)) return ref;
+  reportTilde(ref.path, part, path, context);
   const found = context.finder.place(ref.path);
   if ('path' in found) return { kind: 'file', path: found.path };
   context.report.add(part, path, found.message, found.fix);
   return ref;
+}
+
+/** Cron, a runner and `sudo` read one inventory with different home directories, so `~` has no meaning in it. */
+function reportTilde(written: string, part: ParsedFile, path: YamlPath, { report }: ResolveContext): void {
+  if (!written.startsWith('~/')) return;
+  const message = 'starts with ~, which only a shell expands';
+  const fix = 'write the absolute path, such as /home/USER/…';
+  // Only the API is essential. An inventory that protects its guests must stay valid.
+  if (path[0] === 'api') report.add(part, path, message, fix);
+  else report.warn(`${path.join('.')} ${message}; ${fix}`);
 }
 
 export function resolveFences(
@@ -115,6 +126,7 @@ export function resolveTls(
     );
   }
   if (tls.kind !== 'ca' || isAbsolute(tls.path)) return tls;
+  reportTilde(tls.path, part, [...path, 'ca'], context);
   const found = context.finder.place(tls.path);
   if ('path' in found) return { kind: 'ca', path: found.path };
   context.report.add(part, [...path, 'ca'], found.message, found.fix);

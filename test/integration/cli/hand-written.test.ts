@@ -60,3 +60,15 @@ test('init says what will happen to a guest that it adds, and that the edit must
   assert.ok(output.includes(outlook), output);
   assert.match(output, /Commit and push home-\S+\.yaml/);
 });
+
+test('a path with ~ is named as the cause, and only that of the API makes the inventory invalid', async (t) => {
+  const { run, edit } = await homelab(t);
+  edit(
+    (text) => `${text}notify: { to: [{ gotify: { url: 'https://127.0.0.1:1', token: 'file:~/gotify' } }] }\n`,
+  );
+  assert.match(await run('validate'), /^(?=.*starts with ~)(?=.*1 protected)/s);
+  edit((text) => text.replace(/file:.*/, 'file:~/home.token'));
+  const output = await run('check');
+  assert.match(output, /api\.token.*starts with ~/);
+  assert.doesNotMatch(output, /--new-token/);
+});

@@ -41,6 +41,7 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
     const inCluster = guests.filter(({ at }) => at?.cluster === cluster.name);
     const copies = inCluster.flatMap(({ guest, at }) => (at === null ? [] : [{ guest, copy: at }]));
     const gaps = findUncoveredCopies(copies, cluster.facts.jobs ?? []);
+    const isHandWritten = context.facts.runner.handWritten?.includes(cluster.name) === true;
     return inCluster.flatMap((guestContext) => {
       const { guest, at } = guestContext;
       const { name } = guest;
@@ -71,7 +72,7 @@ export function checkBackups(context: DoctorContext): DoctorFinding[] {
         ...checkCopiedBackup(context, guestContext, about),
         ...checkDamagedBackups(guestContext, about),
         ...(checkNightly(cluster, guestContext, about) ??
-          checkBackupJobs(cluster, guestContext, about, gaps.get(name))),
+          checkBackupJobs(cluster, guestContext, about, { gap: gaps.get(name), isHandWritten })),
         ...checkBackupPlacement(context, guestContext, about),
       ];
     });
@@ -196,7 +197,7 @@ function checkBackupJobs(
   { facts, view }: ClusterContext,
   { guest, at }: GuestContext,
   about: Subject,
-  gap: UncoveredCopy | undefined,
+  { gap, isHandWritten }: { readonly gap: UncoveredCopy | undefined; readonly isHandWritten: boolean },
 ): DoctorFinding[] {
   if (facts.jobs === null || at === null) return [];
   const { backup } = guest;
@@ -230,7 +231,12 @@ function checkBackupJobs(
               ? 'no backup job includes the guest'
               : `the backup job (${failing.id}) fails on ${at.node}, which does not have the storage ${failing.storage ?? ''}`,
             `add the guest to a job that writes to ${storages} (${fix}), or create a job with:`,
-            ['proxwarden init'],
+            // Only `init` sets up the jobs of nodes that keep each other's backups.
+            [
+              isHandWritten && backup.copy === undefined
+                ? createJobCommand(guest, at.cluster)
+                : 'proxwarden init',
+            ],
           ),
         ];
   const onStorage = enabled.filter((job) => writesToBackupStorage(job, guest, at.cluster));
@@ -270,6 +276,12 @@ function checkBackupJobs(
       about,
     ),
   ];
+}
+
+/** A job for all guests also includes the copies, which have other vmids. It sets no retention, which could delete backups. */
+function createJobCommand(guest: GuestContext['guest'], cluster: string): string {
+  const [storage = guest.backup.storage] = backupStoragesIn(guest, cluster);
+  return `pvesh create /cluster/backup --all 1 --storage ${storage} --schedule 21:00 --compress zstd`;
 }
 
 function jobIds(jobs: readonly BackupJob[]): string[] {
