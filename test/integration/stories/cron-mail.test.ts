@@ -94,6 +94,21 @@ for (const [name, { auto = false, begins, first, ends, last }] of Object.entries
       minutes(2, noMail),
     ]));
 
+for (const [subject, begins, ends] of [
+  ['--node pve1', 'shutdown pve1', 'revive pve1'],
+  ['web', 'break web', 'fix web'],
+] as const)
+  test(`cron mails nothing for the maintenance of ${subject}`, () =>
+    playSteps(openHome(true), [
+      'default output',
+      minutes(1),
+      `run maintenance ${subject} --for 1h`,
+      begins,
+      minutes(3, noMail),
+      ends,
+      minutes(3, noMail),
+    ]));
+
 test('cron mails a lasting outage again after an hour', () =>
   playSteps(openHome(false), [
     'default output',
