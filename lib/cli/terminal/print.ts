@@ -45,6 +45,13 @@ export function printDryRun(io: Io): void {
   if (io.json !== true) printErr(io, 'Dry run: nothing is changed.');
 }
 
+/** Prints a fact about the whole run on stderr. */
+export function printNote(io: Io, text: string): void {
+  if (io.json === true)
+    io.err(toJson({ kind: 'note', level: 'info', container: null, text } satisfies Event, 0));
+  else printErr(io, text);
+}
+
 /** Prints warnings about the whole run. In JSON they have the same form as those about a guest. */
 export function printWarnings(io: Io, texts: readonly string[]): void {
   for (const text of texts.map(oneLine))

@@ -6,9 +6,9 @@ import { main, type Commands } from '../../cli/main.ts';
 import { printFailure, toCommandFailure } from '../../cli/terminal/print.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { livenessOf, thisProcess } from '../../state/lock/owner.ts';
+import { labDirectory } from '../../system/lab-run-file.ts';
 import { FailedError, InputError, ProxwardenError, type ExitCode } from '../../util/errors.ts';
 import { connectLab } from '../control/client.ts';
-import { labDirectory } from '../control/runfile.ts';
 
 const VARIABLE = 'PROXWARDEN_LAB_NODE';
 const UNSET = `to run commands outside the lab's nodes, run \`unset ${VARIABLE}\``;

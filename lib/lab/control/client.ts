@@ -3,10 +3,10 @@
 import { resolve } from 'node:path';
 import { request } from 'undici';
 import type * as z from 'zod';
+import { readRunFile } from '../../system/lab-run-file.ts';
 import { systemClock, withDeadline, type Clock } from '../../util/clock.ts';
 import { FailedError, InputError, messageOf } from '../../util/errors.ts';
 import { LabDone, LabRefusal, LabReport, type LabVerb } from './protocol.ts';
-import { readRunFile } from './runfile.ts';
 
 const TIMEOUT_MS = 15_000;
 

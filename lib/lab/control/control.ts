@@ -3,6 +3,15 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import {
+  claimRunFile,
+  labDirectory,
+  labToken,
+  createLabDirectory,
+  practiceDirectory,
+  refuseSecondLab,
+  releaseRunFile,
+} from '../../system/lab-run-file.ts';
 import { systemClock, type Clock } from '../../util/clock.ts';
 import { createDirectory } from '../../util/directory.ts';
 import { InputError } from '../../util/errors.ts';
@@ -23,15 +32,6 @@ import {
   sshPort,
 } from './example.ts';
 import type { LabReport } from './protocol.ts';
-import {
-  claimRunFile,
-  labDirectory,
-  labToken,
-  createLabDirectory,
-  practiceDirectory,
-  refuseSecondLab,
-  releaseRunFile,
-} from './runfile.ts';
 import { writeSsh } from './ssh-program.ts';
 import { DEFAULT_TOPOLOGY, type Topology } from './topology.ts';
 

@@ -3,10 +3,10 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
+import { labDirectory, practiceDirectory } from '../../system/lab-run-file.ts';
 import { DEFAULT_PVE, type Major } from '../release.ts';
 import { EXAMPLE_PASSWORD, examplePorts } from './example.ts';
 import type { LabSettings } from './inventory.ts';
-import { labDirectory, practiceDirectory } from './runfile.ts';
 import { describeTopology, isPair, type Topology } from './topology.ts';
 
 type Env = Readonly<Record<string, string | undefined>>;

@@ -3,9 +3,9 @@
 import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { writeAtomically } from '../../system/lab-run-file.ts';
 import { errnoOf } from '../../util/errors.ts';
 import { DAY_MS } from '../../util/units.ts';
-import { writeAtomically } from '../control/runfile.ts';
 
 const ADDRESS = '127.0.0.1';
 const VALID_DAYS = 730;

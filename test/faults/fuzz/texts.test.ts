@@ -9,7 +9,6 @@ import * as fc from 'fast-check';
 import * as z from 'zod';
 import { runHooks } from '../../../lib/act/operation/hooks.ts';
 import { createAgentFence } from '../../../lib/fence/agent.ts';
-import { readRunFile, RunFile } from '../../../lib/lab/control/runfile.ts';
 import { ProbeResult } from '../../../lib/model/cluster/observation.ts';
 import { BackupView } from '../../../lib/model/cluster/storage.ts';
 import {
@@ -25,6 +24,7 @@ import { NO_PROGRESS, readProgress } from '../../../lib/pve/replies/progress.ts'
 import { TaskLogReply, TaskStatusReply } from '../../../lib/pve/replies/schemas.ts';
 import { createdArchive, waitForTask } from '../../../lib/pve/task.ts';
 import { rootShell } from '../../../lib/shell/ssh.ts';
+import { readRunFile, RunFile } from '../../../lib/system/lab-run-file.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { ActEnvironment } from '../../integration/act/environment.ts';
 import { replies } from '../../integration/contract/recordings.ts';

@@ -3,7 +3,7 @@ import { test, type TestContext } from 'node:test';
 import { connectLab } from '../../../lib/lab/control/client.ts';
 import { startControl, type Control } from '../../../lib/lab/control/endpoint.ts';
 import { LAB_VERBS } from '../../../lib/lab/control/protocol.ts';
-import { claimRunFile, createLabDirectory, releaseRunFile } from '../../../lib/lab/control/runfile.ts';
+import { claimRunFile, createLabDirectory, releaseRunFile } from '../../../lib/system/lab-run-file.ts';
 import { FailedError, InputError } from '../../../lib/util/errors.ts';
 import { tcp, temporaryFolder } from '../../support/lab/sockets.ts';
 import { FakeLab } from './fake-lab.ts';

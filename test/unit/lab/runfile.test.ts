@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { chmod, readFile, readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { labCertificate } from '../../../lib/lab/sockets/certificate.ts';
 import {
   claimRunFile,
   labToken,
@@ -11,8 +12,7 @@ import {
   refuseSecondLab,
   releaseRunFile,
   type RunFile,
-} from '../../../lib/lab/control/runfile.ts';
-import { labCertificate } from '../../../lib/lab/sockets/certificate.ts';
+} from '../../../lib/system/lab-run-file.ts';
 import { InputError, LockedError } from '../../../lib/util/errors.ts';
 import { freePort, occupy, temporaryFolder } from '../../support/lab/sockets.ts';
 

@@ -2,11 +2,11 @@
 
 import { mkdirSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { linkRoot } from '../../cli/state-links.ts';
-import type { Runtime } from '../../model/runtime.ts';
-import { InputError, trySyscall } from '../../util/errors.ts';
-import { shellWord } from '../../util/text.ts';
-import { readRunFile } from '../control/runfile.ts';
+import type { Runtime } from '../model/runtime.ts';
+import { readRunFile } from '../system/lab-run-file.ts';
+import { InputError, trySyscall } from '../util/errors.ts';
+import { shellWord } from '../util/text.ts';
+import { linkRoot } from './state-links.ts';
 
 function linkOf(runtime: Runtime): string | null {
   const root = linkRoot(runtime);
@@ -24,11 +24,17 @@ export function rememberLab(dir: string, runtime: Runtime): void {
   });
 }
 
-/** Throws InputError if no lab runs for `dir`, but the last one still does. */
-export async function refuseOtherDirectory(dir: string, runtime: Runtime): Promise<void> {
+/** The inventory of the last lab; null if it no longer runs. */
+export async function runningLab(runtime: Runtime): Promise<string | null> {
   const link = linkOf(runtime);
   const last = link === null ? undefined : trySyscall(() => readlinkSync(link));
-  if (last === undefined || (await readRunFile(dir)) !== null || (await readRunFile(last)) === null) return;
+  return last === undefined || (await readRunFile(last)) === null ? null : last;
+}
+
+/** Throws InputError if no lab runs for `dir`, but the last one still does. */
+export async function refuseOtherDirectory(dir: string, runtime: Runtime): Promise<void> {
+  const last = (await readRunFile(dir)) === null ? await runningLab(runtime) : null;
+  if (last === null) return;
   throw new InputError(`no lab is running for ${dir}, but one is running for ${last}`, {
     hint: `to use that lab, run \`export PROXWARDEN_INVENTORY=${shellWord(last)}\``,
   });

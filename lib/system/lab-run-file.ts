@@ -9,8 +9,8 @@ import { chmod, link, mkdir, rename, rm, stat, writeFile } from 'node:fs/promise
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { errnoOf, InputError, LockedError, messageOf } from '../../util/errors.ts';
-import { readRegularText } from '../../util/read-file.ts';
+import { errnoOf, InputError, LockedError, messageOf } from '../util/errors.ts';
+import { readRegularText } from '../util/read-file.ts';
 
 export const RunFile = z.object({
   pid: z.number().int().positive(),
