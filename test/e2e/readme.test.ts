@@ -1,4 +1,4 @@
-/** Enters the README's first commands and its four uses line by line, in a shell and with an empty home directory. */
+/** Enters the README's four uses line by line, in a shell and with an empty home directory. */
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -48,17 +48,17 @@ test('the four uses of the README work in the lab', async (t) => {
   assert.equal(cloned.code, 0, cloned.output);
 
   const readme = readFileSync('README.md', 'utf8');
-  const text = (/^.*?^## /ms.exec(readme)?.[0] ?? '') + (/^## Four uses$.*?^## /ms.exec(readme)?.[0] ?? '');
+  const text = /^## Four uses$.*?^## /ms.exec(readme)?.[0] ?? '';
+  assert.equal(enter(/^mkdir .*\nln -s.*/m.exec(readme)?.[0] ?? 'false').code, 0);
   const outputs: (readonly [line: string, output: string])[] = [];
   for (const [, language, block = ''] of text.matchAll(/```(sh|js)\n(.*?)\n```/gs)) {
     if (language === 'js') writeFileSync(join(cwd, /Save this as `(.*?)`/.exec(text)?.[1] ?? ''), block);
-    // e2e/lab-and-demo runs the demo.
     for (const line of language === 'sh' ? block.split('\n') : []) {
       assert.ok(line.length <= 80, line);
-      if (/^npm ci|^proxwarden demo/.test(line)) continue;
       const plan = /--plan (\w+)/.exec(outputs.at(-1)?.[1] ?? '')?.[1] ?? '';
       const { code, output } = enter(line.replace(' ID', ` ${plan}`).replace('lab up --background', lab));
       assert.equal(code, /--for|--against|--dry-run/.test(line) ? 3 : 0, `${line}: ${output}`);
+      assert.doesNotMatch(output, /^\{"/m, line);
       outputs.push([`${line}\n`, output]);
     }
   }

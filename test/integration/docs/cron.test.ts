@@ -38,8 +38,9 @@ const WORLD = WorldFile.parse({
   containers: [
     { vmid: 101, name: 'dns', node: 'pve1', storage: 'local-lvm', serves: ['tcp 10.0.0.53:53'] },
     { vmid: 102, name: 'web', node: 'pve1', storage: 'local-lvm', serves: ['tcp 10.0.0.80:80'] },
+    { vmid: 103, name: 'wiki', node: 'pve2', storage: 'local-lvm', serves: ['tcp 10.0.0.81:80'] },
   ],
-  backups: [101, 102].map((vmid) => ({ vmid, age: '4h' })),
+  backups: [101, 102, 103].map((vmid) => ({ vmid, age: '4h' })),
   jobs: [{ id: 'nightly', storage: 'nas' }],
 });
 
@@ -53,6 +54,7 @@ class Reader {
   /** Selects the lines that the next output shows. */
   #only: RegExp | null = null;
   #crontab = '';
+  #token = TOKEN;
   #mails: string[] = [];
 
   constructor(stage: Stage, step: (text: string) => Promise<void>) {
@@ -67,6 +69,9 @@ class Reader {
     writeFileSync(join(bin, 'scp'), scp, { mode: 0o755 });
     this.#shell('git config --global user.name anna && git config --global user.email anna@example.org');
     this.#shell('git init --bare ../REPOSITORY_URL && git init --bare ../INVENTORY_URL');
+    this.#shell(
+      'git init ../source && (cd ../source && git commit --allow-empty -m a && git push ../REPOSITORY_URL HEAD)',
+    );
     // The invariants are checked against the state in the default place.
     symlinkSync(join(this.#home, 'homelab', 'state'), stage.stateOf(stage.who));
     stage.verbose = false;
@@ -92,19 +97,39 @@ class Reader {
     else if (kind === 'yaml')
       writeFileSync(join(repository, 'inventory', 'home.yaml'), body.replace('/home/anna', this.#home));
     else if (kind === 'token')
-      writeFileSync(body.trim().replace('~', this.#home), `${TOKEN}\n`, { flag: 'r+' });
-    else if (kind === 'merge') this.#shell(`git push origin ${body.trim()}:main`);
+      writeFileSync(body.trim().replace('~', this.#home), `${this.#token}\n`, { flag: 'r+' });
+    else if (kind === 'merge') this.#shell(`git -C ~/change push origin ${body.trim()}:main`);
+    else if (kind === 'bash') for (const line of lines) await this.#stage.run(this.#pveum(line));
+    // The new machine has nothing but the program and that file.
+    else if (kind === 'move')
+      this.#shell(`test -f ${body.trim()} && rm -rf ~/homelab ~/.config ~/.local/state`);
     else if (kind === 'only') this.#only = new RegExp(body.trim());
     else if (kind === 'cron') this.#crontab += body;
     else for (const step of z.array(z.string()).parse(parse(body))) await this.#labStep(step);
     return body;
   }
 
+  /** Makes the command's API call for the lab's token, which has another name. */
+  async #pveum(line: string): Promise<void> {
+    const [, verb, user, privsep] =
+      /^pveum user token (add|remove) (\S+) cli(?: --privsep (\d))?$/.exec(line) ?? assert.fail(line);
+    const [id = ''] = TOKEN.split('=');
+    const path = `/access/users/${user}/token/${id.split('!')[1]}`;
+    if (verb === 'remove') return void (await this.#stage.lab.admin('DELETE', path, []));
+    const reply = await this.#stage.lab.admin('POST', path, [`privsep=${privsep}`]);
+    // The printed setup grants the privileges to the user, while the lab's first token has them itself.
+    await this.#stage.lab.admin('PUT', '/access/acl', ['path=/', `users=${user}`, 'roles=Administrator']);
+    const { data } = z.object({ data: z.object({ value: z.string() }) }).parse(JSON.parse(reply));
+    this.#token = `${id}=${data.value}`;
+  }
+
   async #labStep(step: string): Promise<void> {
+    if (step === 'quiet') return assert.deepEqual(this.#mails, []);
     const minutes = /^cron (\d+)$/.exec(step)?.[1];
     if (minutes === undefined) return this.#step(step);
     const [, directory, program, flags] =
       /cd (\S+) && (\S+) check-and-failover (.*)/.exec(this.#crontab) ?? [];
+    const cwd = this.#cwd;
     this.#shell(`cd ${directory ?? ''} && test -L ${program ?? ''}`);
     const sync = /proxwarden sync.*/.exec(this.#crontab)?.[0];
     if (sync !== undefined) await this.#enter(sync, [0]);
@@ -113,6 +138,7 @@ class Reader {
       await this.#step(`cron 1 ${flags ?? ''}`);
       this.#mails.push(...this.#printed.map(({ text }) => text));
     }
+    this.#cwd = cwd;
   }
 
   async #transcript(lines: readonly string[]): Promise<string> {
@@ -136,6 +162,7 @@ class Reader {
     if (seconds !== undefined) await this.#step(`wait ${seconds}s`);
     await this.#step(`run ${words.replace(SHOWN_PLAN, 'PLAN')}`);
     assert.ok(codes.includes(this.#stage.exit ?? -1), `${line} has exited with ${this.#stage.exit}`);
+    if (words === 'history') assert.match(this.#shown(), /dns .*failover|failover .*dns/);
     if (pipe === undefined) return this.#shown();
     const stdout = this.#printed.flatMap(({ isResult, text }) => (isResult ? text : [])).join('\n');
     this.#printed = this.#printed.filter(({ isResult }) => !isResult);
@@ -216,8 +243,7 @@ test("the README's first example moves a failed service, and nothing but the inv
       // The sentence before the inventory has the reader save the token.
       if (language === 'yaml')
         await reader.follow('token', /Write the token into `(.*?)`/.exec(start)?.[1] ?? '');
-      // e2e/lab-and-demo runs the demo, which needs real time.
-      await reader.follow(language, code.replace(/^proxwarden demo.*\n/m, ''));
+      await reader.follow(language, code);
     }
     await reader.follow('lab', '[cron 1, break dns on pve1]');
     const failedAt = stage.clock.now();
