@@ -11,6 +11,7 @@ import type { PveApi } from '../pve/api.ts';
 import { createPveClient } from '../pve/client.ts';
 import { identityOf, type PveCredentials } from '../pve/http/login.ts';
 import { readMembersIfNode } from '../state/directory/members.ts';
+import { openLostCalls } from '../state/lost-calls.ts';
 import { readablePath } from '../system/shared-files.ts';
 import { InputError } from '../util/errors.ts';
 import { shellWord } from '../util/text.ts';
@@ -23,7 +24,7 @@ import type { Invocation } from './command.ts';
 export async function connectClusters(
   inventory: Inventory,
   { runtime }: Invocation,
-  { lenient }: { readonly lenient: boolean },
+  { lenient, stateDir }: { readonly lenient: boolean; readonly stateDir?: string },
 ): Promise<Map<string, PveApi>> {
   const apis = new Map<string, PveApi>();
   const unreadable: { readonly cluster: Cluster; readonly why: InputError }[] = [];
@@ -31,7 +32,10 @@ export async function connectClusters(
     withMovedEndpoints(inventory, each),
   )) {
     try {
-      apis.set(cluster.name, withPresentNames((await connectCluster(cluster, { runtime })).api, inventory));
+      apis.set(
+        cluster.name,
+        withPresentNames((await connectCluster(cluster, { runtime }, stateDir)).api, inventory),
+      );
     } catch (error) {
       if (!(error instanceof InputError)) throw error;
       unreadable.push({ cluster, why: error });
@@ -59,11 +63,13 @@ export function withMovedEndpoints(inventory: Inventory, cluster: Cluster): Clus
 
 /**
  * Creates a client with the cluster's credentials, which are read now and redacted everywhere. `tokenId` is the token
- * (`proxwarden@pve!cli`), or the user if there is no token. Throws InputError.
+ * (`proxwarden@pve!cli`), or the user if there is no token. In `stateDir`, runs share their unanswered calls. Throws
+ * InputError.
  */
 export async function connectCluster(
   cluster: Cluster,
   { runtime }: Pick<Invocation, 'runtime'>,
+  stateDir?: string,
 ): Promise<{ readonly api: PveApi; readonly tokenId: string }> {
   const { name, endpoints, tls, timeoutMs } = cluster;
   const ifLost = await lostTokenAdvice(cluster, runtime);
@@ -71,9 +77,10 @@ export async function connectCluster(
     cluster.credentials.kind === 'token'
       ? { kind: 'token', token: readSecret(cluster.credentials.token, runtime.env, ifLost) }
       : { ...cluster.credentials, password: readSecret(cluster.credentials.password, runtime.env) };
+  const lostCalls = stateDir === undefined ? undefined : openLostCalls(stateDir, name, runtime.clock);
   return {
     tokenId: identityOf(name, credentials),
-    api: createPveClient({ cluster: name, endpoints, credentials, tls, timeoutMs, runtime }),
+    api: createPveClient({ cluster: name, endpoints, credentials, tls, timeoutMs, runtime, lostCalls }),
   };
 }
 

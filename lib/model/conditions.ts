@@ -8,7 +8,7 @@ export interface ConditionRule {
   /** `top`: among the required actions. `own-line`: `status` reads the condition itself, for a table or a note. */
   readonly inStatus: 'top' | 'own-line';
   /** What a poll must read to rule the condition out. While it cannot, the alert stays open as unknown. */
-  readonly seenIn: 'state' | 'cluster' | 'any-cluster' | 'network' | 'storage' | 'ha' | 'copies';
+  readonly seenIn: 'state' | 'cluster' | 'node' | 'any-cluster' | 'network' | 'storage' | 'ha' | 'copies';
 }
 
 const RULES = {
@@ -25,6 +25,7 @@ const RULES = {
 
   // Nodes and clusters.
   sight: { item: 'monitoring-impaired', subject: null, inStatus: 'top', seenIn: 'state' },
+  stalled: { item: 'no-statistics', subject: 'node', inStatus: 'top', seenIn: 'node' },
   split: { item: 'split', subject: 'cluster', inStatus: 'top', seenIn: 'cluster' },
   'boot order': { item: 'boot-order', subject: 'cluster', inStatus: 'top', seenIn: 'network' },
   'boot-hold': { item: 'boot-hold', subject: 'host', inStatus: 'top', seenIn: 'state' },

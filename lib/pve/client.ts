@@ -1,5 +1,6 @@
 /** The Proxmox VE API client: one object per cluster, which combines the calls in resources/. */
 
+import type { LostCalls } from '../model/cluster/lost-call.ts';
 import { guestKindOfVolid } from '../model/cluster/volid.ts';
 import type { Tls } from '../model/inventory/inventory.ts';
 import type { Runtime } from '../model/runtime.ts';
@@ -9,6 +10,7 @@ import { createRotation } from './http/endpoint-rotation.ts';
 import { createLogin, identityOf, type PveCredentials } from './http/login.ts';
 import { createRelays } from './http/relays.ts';
 import { createTransport } from './http/transport.ts';
+import { WorkerGuard } from './http/worker-guard.ts';
 import { createGuestKindCache } from './kinds.ts';
 import { GuestPresence } from './presence.ts';
 import { parseArchivedConfig } from './replies/guest.ts';
@@ -33,6 +35,8 @@ export interface PveClientOptions {
   /** Deadline of one request, milliseconds. */
   readonly timeoutMs: number;
   readonly runtime: Pick<Runtime, 'clock' | 'dispatcher'>;
+  /** Shares the unanswered calls with other runs. */
+  readonly lostCalls?: LostCalls | undefined;
 }
 
 /**
@@ -40,7 +44,7 @@ export interface PveClientOptions {
  * @throws InputError if a token is malformed (the message omits it) or there is no endpoint
  */
 export function createPveClient(options: PveClientOptions): PveApi {
-  const { cluster, endpoints, credentials, timeoutMs, runtime } = options;
+  const { cluster, endpoints, credentials, timeoutMs, runtime, lostCalls } = options;
   const { clock } = runtime;
   const who = identityOf(cluster, credentials);
   // A token belongs to ProxWarden alone. A user may be shared with an operator, whose stops must count as manual.
@@ -48,11 +52,13 @@ export function createPveClient(options: PveClientOptions): PveApi {
   const transport = createTransport({ ...options, who });
   const login = createLogin(credentials, { cluster, transport, timeoutMs, clock });
   const relays = createRelays(login.send, clock);
-  const rotation = createRotation({ cluster, endpoints, send: relays.send, clock });
+  const lacksStatistics = (node: string): boolean => kinds.lacksStatistics(node);
+  const guard = new WorkerGuard({ send: relays.send, clock, timeoutMs, who, lacksStatistics, lostCalls });
+  const rotation = createRotation({ cluster, endpoints, send: guard.send, clock });
   const { read } = rotation;
   const presence = new GuestPresence(clock);
   const kinds = createGuestKindCache(rotation, presence);
-  const storages = storageMethods(cluster, rotation, who);
+  const storages = storageMethods(cluster, rotation, who, kinds);
   const tasks = taskMethods(rotation, who);
 
   return {
@@ -91,6 +97,7 @@ export function createPveClient(options: PveClientOptions): PveApi {
     ...powerTaskMethods(rotation, { self: who, alone, clock }),
     ...storages,
     async close() {
+      await guard.close();
       login.close();
       await transport.close();
     },

@@ -10,9 +10,15 @@ import type { GuestPresence } from './presence.ts';
 import { ResourcesReply } from './replies/schemas.ts';
 import { resourcesFrom } from './resources/cluster.ts';
 
+type Resources = Awaited<ReturnType<PveApi['resources']>>;
+
 export interface GuestKindCache {
   /** Reads the cluster's list, and remembers the kinds in it. */
   readonly resources: PveApi['resources'];
+  /** The last list; null: none has been read. */
+  readonly last: () => Resources | null;
+  /** Whether that list has no statistics of a node that is not offline. */
+  readonly lacksStatistics: (node: string) => boolean;
   /** The kind by the last list, or by a restore; undefined: neither has named the vmid. */
   readonly of: (vmid: number) => GuestKind | undefined;
   /** Records a guest that is being created. */
@@ -30,21 +36,35 @@ export interface GuestKindCache {
   ) => Promise<T>;
 }
 
+/** A pvestatd that is restarted beside a hung mount reports its node once, but no storage. */
+export function isUnreported({ nodes, storages }: Resources, node: string): boolean {
+  const status = nodes.find(({ name }) => name === node)?.status;
+  const own = storages.filter((each) => each.node === node);
+  return (
+    status === 'unknown' ||
+    (status === 'online' && own.length > 0 && own.every(({ total }) => total === null))
+  );
+}
+
 export function createGuestKindCache(
   { read }: Pick<EndpointRotation, 'read'>,
   presence: GuestPresence,
 ): GuestKindCache {
   const kinds = new Map<number, GuestKind>();
+  let last: Resources | null = null;
 
   async function resources(options?: CallOptions): ReturnType<PveApi['resources']> {
     const call = getCall('reading the cluster’s resources', null, '/cluster/resources');
     const found = await presence.list(async () => resourcesFrom(await read(call, ResourcesReply, options)));
     for (const { vmid, type } of [...found.guests, ...found.sentinels]) kinds.set(vmid, type);
+    last = found;
     return found;
   }
 
   return {
     resources,
+    last: () => last,
+    lacksStatistics: (node) => last !== null && isUnreported(last, node),
     of: (vmid) => kinds.get(vmid),
     set(vmid, type) {
       kinds.set(vmid, type);

@@ -11,6 +11,7 @@ import type { StorageStatus } from '../../model/cluster/storage.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { taskName, type TaskRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { WithheldError } from '../../pve/http/failure.ts';
 import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { formatSize } from '../../util/units.ts';
 import type { OperationContext } from './steps.ts';
@@ -105,7 +106,7 @@ class FreeSpaceWatch {
           rethrowUnlessRequestFailed(error, signal);
           // If the node is unreachable, the wait for the task reports that.
           if (
-            (error.outcome === 'refused' || error.status === 500) &&
+            (error.outcome === 'refused' || error.status === 500 || error instanceof WithheldError) &&
             clock.now() - readAt >= UNREADABLE_REPORT_MS
           )
             this.#report(

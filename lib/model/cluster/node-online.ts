@@ -24,3 +24,12 @@ export function unknownQuorumAt(endpoints: ClusterView['endpoints']): EndpointVi
     ? undefined
     : endpoints.find(({ ok, failure }) => ok && failure === 'network');
 }
+
+/** Whether the node responds, but its pvestatd has not reported for five minutes, or not yet since its boot. */
+export function lacksStatistics({
+  online,
+  apiAnswers,
+  uptimeSeconds,
+}: ClusterView['nodes'][number]): boolean {
+  return online && apiAnswers === true && uptimeSeconds === null;
+}

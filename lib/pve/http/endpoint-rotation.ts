@@ -14,6 +14,7 @@ import {
   isUnknownNode,
   RequestError,
   isInconclusiveRead,
+  WithheldError,
 } from './failure.ts';
 import type { Login } from './tickets.ts';
 import type { CallOptions, Call } from './transport.ts';
@@ -89,6 +90,7 @@ export function createRotation(options: {
       unresponsiveSince.delete(endpoint);
       return data;
     } catch (error) {
+      if (error instanceof WithheldError) throw error;
       // A timeout that the node behind the endpoint may have caused doesn't count against the endpoint.
       if (isNetworkFailure(error) && !nodeMayHang(call, error)) unresponsiveSince.set(endpoint, clock.now());
       throw error;
@@ -119,6 +121,7 @@ export function createRotation(options: {
       try {
         return { data: await sendTo(endpoint, call, schema, callOptions) };
       } catch (error) {
+        if (error instanceof WithheldError) return { refusal: error };
         // A node that has just booted may not know the address of another one yet.
         if (!isNetworkFailure(error) && !isUnknownNode(error)) return { refusal: error };
         failures.push(error);

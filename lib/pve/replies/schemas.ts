@@ -284,3 +284,4 @@ export const TicketReply = z.object({
 
 /** `/nodes/N/storage/S/status`. A storage that is not active has a size of 0. */
 export const StorageStatusReply = z.looseObject({ active: flag, type: text, total: number, used: number });
+export const StorageStatusesReply = listOf(StorageStatusReply);

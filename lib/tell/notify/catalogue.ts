@@ -115,6 +115,10 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
     todo: () => 'run `proxwarden doctor` to find the cause',
     over: ({ state }) => `ProxWarden is ${state === 'resolved' ? 'working normally' : 'monitoring again'}`,
   },
+  stalled: {
+    title: ({ name }) => `the statistics of ${name} have stopped`,
+    over: ({ name }) => `${name} reports statistics again`,
+  },
   split: {
     title: ({ name }) => `cluster ${name} is split`,
     over: ({ name }) => `cluster ${name} is no longer split`,

@@ -94,6 +94,12 @@ function whyUnknown(
       return inCluster(name, ({ haProblem }) => haProblem ?? null);
     case 'cluster':
       return inCluster(name, () => null);
+    case 'node':
+      return inCluster(name, ({ nodes }) =>
+        nodes.some((node) => node.name === place && node.uptimeSeconds === null)
+          ? `${place} does not respond`
+          : null,
+      );
     case 'network':
       return hasConnectivity(observation) ? null : inCluster(name, () => null);
     case 'any-cluster':

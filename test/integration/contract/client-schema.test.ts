@@ -30,7 +30,11 @@ async function listener(sent: Sent[]): Promise<TestServer> {
     // guestDetail asks for tasks only of a stopped container.
     if (url.endsWith('/cluster/backup')) return json(response, [{ id: 'nightly' }]);
     if (url.endsWith('/cluster/resources'))
-      return json(response, [{ type: 'qemu', node: 'pve1', vmid: 201 }]);
+      return json(response, [
+        { type: 'qemu', node: 'pve1', vmid: 201 },
+        { type: 'node', node: 'pve3', status: 'unknown' },
+        { type: 'storage', node: 'pve3', storage: 'local', status: 'unknown', shared: 0, content: 'rootdir' },
+      ]);
     if (url.endsWith('/status/current')) return json(response, { status: 'stopped' });
     if (/\/(config|nodes\/pve2\/status)$/.test(url) && request.method === 'GET') return json(response, {});
     if (

@@ -263,7 +263,10 @@ export const DRIVES: {
         digest: 'da39a3ee5e6b4b0d3255bfef95601890afd80709',
       }),
   ],
-  storageStatus: [(api) => api.storageStatus('pve1', 'local')],
+  storageStatus: [
+    (api) => api.storageStatus('pve1', 'local'),
+    (api) => api.resources().then(() => api.storageStatus('pve3', 'local')),
+  ],
   activateStorage: [(api) => api.activateStorage('pve1', 'local')],
   volumes: [(api) => api.volumes('pve1', 'local', 101)],
   powerNode: [(api) => api.powerNode('pve1', 'reboot'), (api) => api.powerNode('pve1', 'shutdown')],

@@ -129,12 +129,20 @@ for (const [what, why, change, patch] of rows)
     assert.match(rejected[0]?.why ?? '', why);
   });
 
-test('an unknown value does not rule out a node', () => {
+test('an unknown value does not rule out a node, but unknown free space ranks it last', () => {
   const w = dead().but((x) => {
     x.node('pve2').memTotal = null;
     storage(x, 'pve2', 'local').total = null;
   });
-  assert.equal(placed(w).targets[0]?.node, 'pve2');
+  assert.deepEqual(
+    placed(w).targets.map(({ node }) => node),
+    ['pve3', 'pve2'],
+  );
+  const hung = w.but((x) => void (storage(x, 'pve2', 'local').isUnmeasurable = true));
+  assert.deepEqual(
+    placed(hung).targets.map(({ node }) => node),
+    ['pve3'],
+  );
   assert.equal(placed(dead(), { memory: null, config: null }).targets.length, 2);
 });
 
@@ -189,7 +197,7 @@ test('reports the values that could not be compared', () => {
     x.node('pve2').memUsed = null;
     storage(x, 'pve2', 'local').total = null;
   });
-  assert.deepEqual(placed(w, { memory: null }).unsure, [
+  assert.deepEqual(placed(w.dies('pve3'), { memory: null }).unsure, [
     'the memory requirement of the guest is unknown',
     'the free memory of pve2 is unknown',
     'the free space of local on pve2 is unknown',
