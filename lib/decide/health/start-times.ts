@@ -55,7 +55,7 @@ export function isStartedByProxWarden(
   { ownStartAt, restartedAt, current }: StartRecord,
   started: number,
 ): boolean {
-  const begun = [ownStartAt ?? restartedAt, current?.operation == null ? null : current.since];
+  const begun = [ownStartAt ?? null, restartedAt, current?.operation == null ? null : current.since];
   return begun.some((at) => at !== null && Math.abs(started - at) < OWN_START_WINDOW_MS);
 }
 

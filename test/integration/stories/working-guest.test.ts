@@ -165,3 +165,21 @@ for (const [ostype, minutes] of [
         assert.ok(Math.abs(tookMs / MINUTE_MS - minutes) < 2, `${tookMs} ms`);
       },
     ]));
+
+for (const [title, steps, stops] of [
+  ['recovers keeps running', ['in 10m: fix web'], 0],
+  ['keeps failing is powered off after rebootGrace', ['after /POST .*status.start/: fix web'], 1],
+] as const)
+  test(`a VM that only reads during its shutdown and ${title}`, () =>
+    playHome({ ...AUTOMATIC, kind: 'qemu', shutdownSeconds: 7200 }, [
+      'cron 2',
+      'break web',
+      'after /POST .*status.shutdown/: web reads its disk for 2h',
+      ...steps,
+      'cron 3',
+      `expect ${stops} calls of /101.status.stop/`,
+      (stage) => {
+        const [restart] = openOperations(stage.stateOf(stage.who), { clock: stage.clock }).list().operations;
+        assert.ok((restart?.endedAt ?? NaN) - (restart?.createdAt ?? NaN) < 17 * MINUTE_MS);
+      },
+    ]));
