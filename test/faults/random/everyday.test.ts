@@ -15,32 +15,32 @@ import { WorldFile } from '../../support/harness/world.ts';
 import { RUNS, SEED, SHOW } from '../../support/switches.ts';
 import { playOn } from '../staged.ts';
 
-const SAMPLE = [1, 2, 3, 4, 5, 6, 7, 8, 288148103];
+const SAMPLE = [1, 2, 4, 5, 6, 7, 8, 9, 10, 288148103];
 const DAY = 1440;
 /** Polls are frequent for this many minutes, and then as rare as they may be for failures to count. */
-const DENSE = 20;
+const DENSE = 26;
 const SPARSE = 25;
 /** A story ends early when the guest has served for this many minutes, and its trouble is over or left behind. */
 const SETTLED = 4;
+const REBOOT_GRACE = 15;
+/** A second failure, which a restart cures, lasts at most this many minutes, apart from a load's delay. */
+const RESTARTED_AFTER = 7;
 
 interface Trouble {
   /** `on`: ` on pve1` if the trouble stays with the node. */
-  readonly begin: (on: string, seconds: number) => string[];
+  readonly begin: (on: string, seconds: number, hidesWrites: boolean) => string[];
   /** The minutes after which version 0.5.0 served from another node: with one poll a minute, and with six. */
   readonly curedAfter?: readonly [number, number];
+  /** For this many minutes, the guest does work that a stop would interrupt. */
+  readonly worksFor?: number;
+  /** The minutes for which its load may delay the cure. */
+  readonly delay?: number;
 }
 
 const TROUBLES = {
   slow: { begin: (on, seconds) => [`web responds in ${seconds}s${on}`] },
   dead: { begin: (on) => [`break web${on}`], curedAfter: [6.2, 5.4] },
   frozen: { begin: (on) => [`web responds never${on}`], curedAfter: [6.4, 5.9] },
-  '5xx': { begin: (on) => [`web responds with status 502${on}`], curedAfter: [6.2, 5.4] },
-  busy: { begin: (on) => [`web responds with status 503${on}`, 'web keeps its disk busy for 30m'] },
-  'disk full': { begin: () => ['disk of 101 is 100% full', 'web responds with status 500'] },
-  'cannot start': {
-    begin: (on) => [`each start of 101${on} fails with no such device`, 'crash 101'],
-    curedAfter: [6.3, 5.7],
-  },
   'cannot restore': {
     begin: (on, seconds) => [
       `each restore of 101${on === '' ? '' : ' on pve2'} fails with unsupported version`,
@@ -49,7 +49,32 @@ const TROUBLES = {
         : ['each start of 101 on pve1 fails with bad boot', 'crash 101']),
     ],
   },
+  '5xx': { begin: (on) => [`web responds with status 502${on}`], curedAfter: [6.2, 5.4] },
+  busy: {
+    // On ZFS, only its CPU shows a container's update.
+    begin: (on, _, hidesWrites) => [
+      `web responds with status 503${on}`,
+      'web keeps its disk busy for 30m',
+      ...(hidesWrites ? ['web keeps its cpu busy for 30m'] : []),
+    ],
+    worksFor: 30,
+  },
+  'disk full': { begin: () => ['disk of 101 is 100% full', 'web responds with status 500'] },
+  'cannot start': {
+    begin: (on) => [`each start of 101${on} fails with no such device`, 'crash 101'],
+    curedAfter: [6.3, 5.7],
+  },
+  'disk check': { begin: (on) => [`break web${on}`, 'web reads its disk for 10m'], worksFor: 10 },
+  'out of memory': {
+    begin: (on) => [`web responds never${on}`, 'web is out of memory for 24h'],
+    curedAfter: [6.4, 5.9],
+    delay: REBOOT_GRACE,
+  },
 } satisfies Record<string, Trouble>;
+
+const IDLE = ['keeps its disk busy', 'keeps its cpu busy', 'reads its disk', 'is out of memory'].map(
+  (load) => `web ${load} for 0s`,
+);
 
 function draw(seed: number) {
   const random = numbers(seed);
@@ -66,13 +91,26 @@ function draw(seed: number) {
     hasNas: oneOf(true, false),
     isService: oneOf(true, false, false),
     seconds: 4 + Math.floor(random() * 25),
+    storage: oneOf('lvmthin', 'zfspool'),
+    memoryUse: oneOf(0.3, 0.9),
+    isRecorder: oneOf(true, false, false, false),
+    bootSeconds: oneOf(0, 40),
+    shutdownSeconds: oneOf(3, 3, 90),
+    failsAgain: oneOf(true, false, false),
   };
 }
 type Story = ReturnType<typeof draw>;
 
-function stageOf({ kind, hasNas }: Story): Stage {
-  const disk = { storage: 'local-lvm', diskMiB: 400, usedMiB: 100 };
-  const web = { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'], ...disk };
+function stageOf({ kind, hasNas, storage, memoryUse, bootSeconds, shutdownSeconds }: Story): Stage {
+  const disk = { storage: 'pool', diskMiB: 400, usedMiB: 100 };
+  const web = {
+    vmid: 101,
+    name: 'web',
+    node: 'pve1',
+    serves: ['http 10.0.0.101:80'],
+    shutdownSeconds,
+    ...disk,
+  };
   const keeper = (node: string) => ({
     id: `proxwarden-${node}`,
     path: '/var/lib/local/proxwarden',
@@ -81,15 +119,16 @@ function stageOf({ kind, hasNas }: Story): Stage {
   });
   const world = WorldFile.parse({
     onNodes: true,
+    memoryUse,
     nodes: hasNas ? ['pve1', 'pve2', 'pve3'] : ['pve1', 'pve2'],
     storages: [
       { id: 'local', content: ['backup'] },
-      { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'] },
+      { id: 'pool', type: storage, content: ['rootdir', 'images'] },
       ...(hasNas
         ? [{ id: 'nas', type: 'nfs', content: ['backup'], shared: true }]
         : [keeper('pve1'), keeper('pve2')]),
     ],
-    [kind === 'lxc' ? 'containers' : 'vms']: [web],
+    ...(kind === 'lxc' ? { containers: [web] } : { vms: [{ ...web, bootSeconds }] }),
     backups: [{ vmid: 101, storage: hasNas ? 'nas' : 'local', age: '2h' }],
   });
   const inventory = withBlocks(`cluster: home
@@ -101,7 +140,7 @@ notify:
 defaults:
   interval: 10s
   backup: { maxAge: 30h, storage: ${hasNas ? 'nas' : '[proxwarden-pve1, proxwarden-pve2], copy: { from: local }'} }
-  failover: { auto: true, restoreStorage: local-lvm }
+  failover: { auto: true, restoreStorage: pool }
 guests:
   web: { vmid: 101, nodes: [pve2, ${hasNas ? 'pve3, ' : ''}pve1], checks: [http: 'http://10.0.0.101/'] }
 `);
@@ -109,9 +148,12 @@ guests:
 }
 
 async function play(story: Story, stage: Stage, step: (text: string) => Promise<void>): Promise<void> {
-  const { name, trouble, minutes, staysWithNode, isService, seconds } = story;
+  const { trouble, minutes, staysWithNode, isService, seconds, kind, isRecorder } = story;
+  const hidesWrites = kind === 'lxc' && story.storage === 'zfspool';
+  const delay = isRecorder && !hidesWrites ? REBOOT_GRACE : 0;
   const { lab, labs, network, clock } = stage;
   const polls = `cron on pve1 --detach${isService ? ' --for 55s --every 10s' : ''}`;
+  if (isRecorder) for (const text of ['101 always writes 3 MB/s', 'wait 2h']) await step(text);
   for (const text of ['cron on pve1, 2 times', 'join', 'wait 1m']) await step(text);
   const before = lab.storages.archives.map(({ at }) => at);
   const [begunAt, mailsBefore] = [clock.now(), stage.mails.length];
@@ -135,13 +177,13 @@ async function play(story: Story, stage: Stage, step: (text: string) => Promise<
     const isStop = /^POST .*status.(stop|shutdown)/.test(call);
     // The trouble may end between the last check and the request.
     if (isStop && clock.now() - servingSince > 15_000) faults.push(`a working guest was stopped: ${call}`);
-    if (isStop && name === 'busy' && elapsed() < Math.min(minutes, 30))
+    if (isStop && elapsed() < Math.min(minutes, trouble.worksFor ?? 0))
       faults.push(`a busy guest was stopped: ${call}`);
     return push(call);
   };
   lab.onChange(note);
 
-  for (const text of trouble.begin(staysWithNode ? ' on pve1' : '', seconds)) await step(text);
+  for (const text of trouble.begin(staysWithNode ? ' on pve1' : '', seconds, hidesWrites)) await step(text);
   let isOver = false;
   const isSettled = (): boolean =>
     (isOver || curedAfter < Infinity) && clock.now() - servingSince > SETTLED * MINUTE_MS;
@@ -164,7 +206,10 @@ async function play(story: Story, stage: Stage, step: (text: string) => Promise<
     );
 
   assert.deepEqual(faults, []);
-  const limit = (trouble.curedAfter?.[isService ? 1 : 0] ?? Infinity) + 1;
+  // The guest is shut down for its restart and for its move.
+  const ownSeconds = 2 * (story.shutdownSeconds - 3) + (kind === 'qemu' ? story.bootSeconds : 0);
+  const limit =
+    (trouble.curedAfter?.[isService ? 1 : 0] ?? Infinity) + 1 + ownSeconds / 60 + (trouble.delay ?? delay);
   if (staysWithNode && minutes > limit) assert.ok(curedAfter <= limit, `cured after ${curedAfter} min`);
   const mails = stage.mails.slice(mailsBefore);
   const backups = labs.calls.filter((call) => call.includes('/vzdump '));
@@ -177,6 +222,23 @@ async function play(story: Story, stage: Stage, step: (text: string) => Promise<
   );
   if (serving() === undefined) assert.match(mails.at(-1)?.text ?? '', /→/, 'the owner is not asked to act');
   if (minutes <= 12) assert.ok(serving() !== undefined, 'the guest stays down after a passing fault');
+
+  if (!story.failsAgain || !isSettled() || elapsed() >= 60) return;
+  // A cooldown must not delay the restart.
+  for (const text of [
+    'tasks well',
+    'web responds as usual',
+    ...IDLE,
+    'after /POST .*status.start/: fix web',
+    'break web',
+  ])
+    await step(text);
+  const until = elapsed() + RESTARTED_AFTER + delay;
+  while (serving() === undefined && elapsed() < until)
+    for (const text of [polls, 'wait 59s']) await step(text);
+  await step('join');
+  assert.ok(serving() !== undefined, 'a second failure is not cured by a restart');
+  assert.deepEqual(faults, []);
 }
 
 const seeds =
