@@ -1,0 +1,139 @@
+/** Gives the guests that wait for an operator because of their online node one cause and one command. Pure. */
+
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Copy, Decision, Gate } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
+import type { Situation } from '../../model/situation.ts';
+import { groupBy } from '../../util/lists.ts';
+import { listed } from '../../util/text.ts';
+import { leaveNodeAdvice } from '../backups/leave-node.ts';
+import type { Assessment } from '../decision-input.ts';
+import { withRemedy, fail, stopAt, stoppingGate } from '../gate.ts';
+import { backupFailureOf, sickNodeOf } from '../health/sick-node.ts';
+import { startError } from '../in-place/in-place.ts';
+import { isOutsideCluster } from '../nodes/disagreement.ts';
+import { whyLeftAlone } from './left-alone.ts';
+
+const MAX_SEPARATE_STEPS = 2;
+
+interface Waiting extends Assessment {
+  readonly current: Copy;
+  readonly decision: Decision;
+}
+
+type OfOneNode = readonly [Waiting, ...Waiting[]];
+
+/** `decisions` are those of `assessments`, in the same order. */
+export function withNodeAdvice(
+  decisions: readonly Decision[],
+  assessments: readonly Assessment[],
+  situation: Situation,
+): Decision[] {
+  const waiting = decisions.flatMap((decision, index): Waiting[] => {
+    const [{ kind, current }, assessment] = [decision, assessments[index]];
+    const waits = (kind === 'blocked' || kind === 'wait') && assessment?.guest.mode === 'protect';
+    return waits && current !== null ? [{ ...assessment, current, decision }] : [];
+  });
+  const byNode = (matches: typeof isStranded): OfOneNode[] => {
+    const found = waiting.filter((guest) => matches(guest, situation));
+    return [...groupBy(found, ({ current }) => nodeKey(current)).values()].flatMap(([first, ...more]) =>
+      first === undefined ? [] : [[first, ...more] as const],
+    );
+  };
+  const advised = [
+    ...byNode(isStranded).flatMap((guests) => adviseStranded(guests, situation)),
+    ...byNode((guest) => firstTryOf(guest) !== undefined).flatMap(adviseInPlace),
+    ...byNode(isInDoubt).flatMap((guests) => adviseInDoubt(guests, situation)),
+  ];
+  return decisions.map((own) => advised.find(({ container }) => container === own.container) ?? own);
+}
+
+/** Whether the node cannot back the guest up, or is sick while automatic failover is off. */
+function isStranded(waiting: Waiting, situation: Situation): boolean {
+  const { guest, current, decision } = waiting;
+  const { gate } = stoppingGate(decision) ?? {};
+  if (!apiResponds(situation.observation.clusters[current.cluster], current.node)) return false;
+  // Advice moves nothing, so it stays the same for as long as the outage lasts.
+  const isSick = gate === 'auto' && sickNodeOf(guest.name, situation, { maxAgeMs: Infinity }) !== null;
+  return (isSick || gate === 'backup') && whyLeftAlone(waiting, situation) === null;
+}
+
+function adviseStranded(guests: OfOneNode, situation: Situation): Decision[] {
+  const [{ current, guest: first }] = guests;
+  if (guests.length === 1 && backupFailureOf(first.name, situation.state) === null) return [];
+  const leave = leaveNodeAdvice(current, guests, situation);
+  const [error] = guests.flatMap(
+    (each) => startError(detailOfCopy(situation.observation, each.current)) ?? [],
+  );
+  const cause = `guests fail because of ${current.node}${error === undefined ? '' : `; for one, ${error}`}`;
+  return withGate(guests, (stuck) => ({
+    ...(stuck.gate === 'auto'
+      ? fail(
+          'auto',
+          `automatic failover is off, and ${cause}`,
+          `unless you can repair ${current.node}, ${leave}`,
+        )
+      : fail('backup', stuck.evidence, `${stuck.flip}. If you cannot fix the cause, ${leave}`)),
+    [INTERNAL]: { ...stuck[INTERNAL], sickNode: nodeKey(current) },
+  }));
+}
+
+function firstTryOf({ decision }: Waiting): string | undefined {
+  return stoppingGate(decision)?.[INTERNAL]?.firstTry;
+}
+
+/** Nothing blames the node yet, but many guests would each get their own steps. */
+function adviseInPlace(guests: OfOneNode): Decision[] {
+  if (guests.length <= MAX_SEPARATE_STEPS) return [];
+  const commands = listed(
+    guests.map((guest) => `\`${firstTryOf(guest)}\``),
+    Infinity,
+  );
+  const steps = `run ${commands} on ${guests[0].current.node}; if that does not help, run \`${failoverOf(guests)}\``;
+  return withGate(guests, (stuck) => withRemedy(stuck, steps));
+}
+
+function withGate(guests: OfOneNode, replace: (stuck: Gate) => Gate): Decision[] {
+  return guests.map(({ decision }) => {
+    const stuck = stoppingGate(decision);
+    if (stuck === undefined) return decision;
+    const gate = replace(stuck);
+    return stopAt(decision, 'blocked', gate, decision.gates.with(decision.gates.indexOf(stuck), gate));
+  });
+}
+
+/** Names the guests, since `--node` skips those that have just booted or whose failure is in doubt. */
+function failoverOf(guests: OfOneNode): string {
+  return `proxwarden failover ${guests.map(({ guest }) => guest.name).join(' ')}`;
+}
+
+/** Whether the failure does not count although it has lasted, and the guest's node may be the cause. */
+function isInDoubt({ guest, verdict, current }: Waiting, { observation, state, now }: Situation): boolean {
+  const { firstFailureAt = null, stoppedByHand } = state.containers[guest.name] ?? {};
+  if (verdict[INTERNAL]?.doubt === undefined || firstFailureAt === null || stoppedByHand != null)
+    return false;
+  return (
+    now - firstFailureAt >= Math.max(guest.serviceGraceMs, guest.intervalMs * guest.failureThreshold) &&
+    (verdict[INTERNAL].mayBeNode === true ||
+      isOutsideCluster(observation.clusters[current.cluster], current.node))
+  );
+}
+
+function adviseInDoubt(guests: OfOneNode, { observation }: Situation): Decision[] {
+  const [{ current, verdict }] = guests;
+  const { cluster, node } = current;
+  const gate = isOutsideCluster(observation.clusters[cluster], node)
+    ? fail(
+        'quorum',
+        `${node} responds, but is outside the cluster, so its guests cannot be restarted or moved`,
+        `check its corosync link, then run \`systemctl restart corosync\` on ${node}`,
+      )
+    : fail(
+        'answers',
+        verdict[INTERNAL]?.doubt ?? verdict.reason,
+        `try the services from another machine. If they respond there, check the network of the ProxWarden host; otherwise run \`${failoverOf(guests)}\``,
+      );
+  return guests.map(({ decision }) => stopAt(decision, 'wait', gate));
+}
