@@ -1,4 +1,4 @@
-/** `npm run bench` runs all benchmarks, or those whose name contains one of the given words. A full run updates docs/dev/measurements.md. */
+/** `npm run bench` runs all benchmarks, or those whose name contains one of the given words. A full run updates docs/dev/measurements.md, and `faults` its own table there. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg, totalmem } from 'node:os';
@@ -6,6 +6,7 @@ import manifest from '../../package.json' with { type: 'json' };
 import { batch, large } from './batch.ts';
 import { copying } from './copying.ts';
 import { failover } from './failover.ts';
+import { faults } from './faults.ts';
 import { frequent } from './frequent.ts';
 import { isMet, ms, type Bench, type Measure, limitOf } from './measure.ts';
 import { nightlyStandby } from './nightly-standby.ts';
@@ -26,7 +27,16 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
 };
 
 const PAGE = 'docs/dev/measurements.md';
-const MARK = /(<!-- bench -->\n)[^]*(<!-- \/bench -->)/;
+
+function writeSection(name: string, text: string): void {
+  const marks = new RegExp(`(<!-- ${name} -->\n)[^]*(<!-- /${name} -->)`);
+  const page = readFileSync(PAGE, 'utf8');
+  if (!marks.test(page)) throw new Error(`${PAGE} has no <!-- ${name} --> markers`);
+  writeFileSync(
+    PAGE,
+    page.replace(marks, (_all, begin: string, end: string) => `${begin}\n${text}\n\n${end}`),
+  );
+}
 
 function figure(value: number, unit: Measure['unit']): string {
   if (unit === 'ms') return ms(value);
@@ -59,10 +69,11 @@ function machine(): string {
 async function main(argv: readonly string[]): Promise<number> {
   const options = { quick: argv.includes('--quick') };
   const words = argv.filter((word) => !word.startsWith('-'));
+  const isChosen = (name: string): boolean => words.length === 0 || words.some((word) => name.includes(word));
   const parts = new Map<string, Measure[]>();
   for (const [title, benches] of Object.entries(PARTS))
     for (const [name, bench] of Object.entries(benches)) {
-      if (words.length > 0 && !words.some((word) => name.includes(word))) continue;
+      if (!isChosen(name)) continue;
       console.error(`${name} …`);
       const result = await bench(options);
       parts.set(title, [...(parts.get(title) ?? []), ...result]);
@@ -79,17 +90,15 @@ async function main(argv: readonly string[]): Promise<number> {
       }
     }
   const measures = [...parts.values()].flat();
-  if (options.quick) return measures.length > 0 ? 0 : 1;
+  const hasFaults = isChosen('faults');
+  const score = hasFaults ? await faults(options) : undefined;
+  if (options.quick) return measures.length > 0 || hasFaults ? 0 : 1;
+  if (score?.table !== undefined) writeSection('faults', score.table);
   if (words.length === 0) {
-    const page = readFileSync(PAGE, 'utf8');
-    if (!MARK.test(page)) throw new Error(`${PAGE} has no <!-- bench --> markers`);
     const text = `Version ${manifest.version}, measured on ${machine()}. A result with × is ProxWarden's figure divided by the reference.\n\n${pageOf(parts)}`;
-    writeFileSync(
-      PAGE,
-      page.replace(MARK, (_all, begin: string, end: string) => `${begin}\n${text}\n\n${end}`),
-    );
+    writeSection('bench', text);
   }
-  return measures.every((m) => m.value <= limitOf(m)) ? 0 : 1;
+  return score?.hasPassed !== false && measures.every((m) => m.value <= limitOf(m)) ? 0 : 1;
 }
 
 process.exitCode = await main(process.argv.slice(2));

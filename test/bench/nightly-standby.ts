@@ -49,7 +49,7 @@ async function failAt(
     const restored = lab.events.find(({ text }) => text.includes(' restored from '));
     assert.ok(upAt != null && restore !== undefined && restored !== undefined);
     return ratio(
-      '100 GB with a standby, a job at 02:00 and one extra backup three days ago: from the command until it responds, at the second worst of the twelve odd hours',
+      'confirmed failover of 100 GB with a standby and nightly backups: from the command until it responds',
       upAt - from,
       ['bare restore', restored.at - restore.at],
       0.05,
