@@ -135,13 +135,13 @@ export const InventoryFile = f.strict({
         .count(0, 100)
         .optional()
         .describe(
-          'Maximum automatic failovers per run. All failovers from one fenced node count as one. Default 3.',
+          'Maximum automatic failovers per run. All failovers from one fenced or sick node count as one. Default 3.',
         ),
       failoversPerHour: f
         .count(0, 100)
         .optional()
         .describe(
-          'Maximum automatic failovers per hour. All failovers from one fenced node count as one. Default 6.',
+          'Maximum automatic failovers per hour. All failovers from one fenced or sick node count as one. Default 6.',
         ),
       restoresPerNode: f
         .count(1, 100)
