@@ -33,6 +33,9 @@ const WORDS: Readonly<Record<string, string>> = { NAME: 'db', NODE: 'pve1', ID: 
 /** Command lines that must be refused in this lab, with the reason. */
 const REFUSED: Readonly<Record<string, RegExp>> = {
   'forget db': /is still in the inventory/,
+  // docs/cron runs these two after the change of the inventory that they need.
+  'backup wiki': /unknown guest wiki/,
+  'forget web': /is still in the inventory/,
   'failover db --resume OP': /has already ended \(done\)/,
   'fence off pve1 --yes pve1': /has no fence device that can switch its power/,
   'fence on pve1 --yes pve1': /has no fence device that can switch its power/,
