@@ -129,6 +129,25 @@ story(
 );
 
 story(
+  'silent guests leave a node whose own address responds in their subnet',
+  { guests: 2, isFlat: true, isSparse: true },
+  async (home) => {
+    await home.step('pve1 loses its VLAN');
+    await home.recovers(15);
+  },
+);
+
+story(
+  'one silent guest in the subnet of its node is taken for a firewall',
+  { guests: 1, isFlat: true, isSparse: true },
+  async (home) => {
+    await home.step('pve1 loses its VLAN');
+    assert.equal(await onlyCommand(home), 'proxwarden failover app0');
+    assert.deepEqual(home.moved, []);
+  },
+);
+
+story(
   'a restarted bridge is no fault of the host, if the subnet responds elsewhere',
   { guests: 2, isSparse: true },
   async (home) => {

@@ -15,6 +15,8 @@ export interface Layout {
   readonly setup?: 'cron' | 'init' | 'init without a NAS';
   /** The other nodes have no guest. Otherwise `web` runs on pve2, in the same subnet. */
   readonly isSpareEmpty?: boolean;
+  /** The guests are in the nodes' subnet. */
+  readonly isFlat?: boolean;
   readonly backupAge?: string;
   readonly shutdownSeconds?: number;
   /** A further line of the inventory's `defaults`. */
@@ -23,7 +25,12 @@ export interface Layout {
   readonly isSparse?: boolean;
 }
 
-function guestsOf({ guests, isSpareEmpty, shutdownSeconds }: Layout) {
+function subnetOf({ isFlat }: Layout): string {
+  return isFlat === true ? '10.0.0' : '10.0.20';
+}
+
+function guestsOf(layout: Layout) {
+  const { guests, isSpareEmpty, shutdownSeconds } = layout;
   const own = Array.from({ length: guests }, (_, n) => ({ vmid: 110 + n, name: `app${n}`, node: 'pve1' }));
   return [...own, ...(isSpareEmpty === true ? [] : [{ vmid: 101, name: 'web', node: 'pve2' }])].map(
     (guest) => ({
@@ -32,9 +39,9 @@ function guestsOf({ guests, isSpareEmpty, shutdownSeconds }: Layout) {
       diskMiB: 4000,
       usedMiB: 1000,
       shutdownSeconds,
-      serves: [`http 10.0.20.${guest.vmid}:80`],
+      serves: [`http ${subnetOf(layout)}.${guest.vmid}:80`],
       config: {
-        net0: `name=eth0,bridge=vmbr0,gw=10.0.0.1,hwaddr=BC:24:11:00:00:${guest.vmid - 90},ip=10.0.20.${guest.vmid}/16,type=veth`,
+        net0: `name=eth0,bridge=vmbr0,gw=10.0.0.1,hwaddr=BC:24:11:00:00:${guest.vmid - 90},ip=${subnetOf(layout)}.${guest.vmid}/16,type=veth`,
       },
     }),
   );
@@ -67,7 +74,7 @@ function inventoryOf(layout: Layout): string {
   const nodes = ['pve1', 'pve2', 'pve3'].slice(0, layout.nodes);
   const entries = guestsOf(layout).map(
     ({ name, vmid, node }) =>
-      `  ${name}: { vmid: ${vmid}, nodes: [${nodes.filter((other) => other !== node).join()}], checks: [http: 'http://10.0.20.${vmid}/'] }`,
+      `  ${name}: { vmid: ${vmid}, nodes: [${nodes.filter((other) => other !== node).join()}], checks: [http: 'http://${subnetOf(layout)}.${vmid}/'] }`,
   );
   return withBlocks(`cluster: home
 api: $${layout.nodes === 2 ? 'two' : 'three'}-nodes
