@@ -28,6 +28,12 @@ const LOG_INTERVAL_MS = 1000;
  */
 const MAX_UNRESPONSIVE_MS = 60_000;
 const MIN_FAILED_POLLS = 3;
+/**
+ * A finished task shows as running while the API worker that started it is blocked. So its result counts once it has
+ * been the last line of its log for this long.
+ */
+const UNREAPED_MS = 10_000;
+const RESULT_LINE = /^TASK (?:ERROR: |(?=OK$|WARNINGS: \d+$))(.+)/;
 /** Lines kept to explain a failure. */
 const LOG_TAIL = 100;
 
@@ -88,12 +94,14 @@ async function followTask(
   let answeredAt = startedAt;
   let failedPolls = 0;
   let logAt = -Infinity;
+  let grownAt = startedAt;
   let logError: string | null = null;
   let remains = '';
 
   async function fetchLog(): Promise<void> {
     const lines = await api.taskLog(upid, { start: read, ...(signal === undefined ? {} : { signal }) });
     if (lines.length === 0) return;
+    grownAt = clock.now();
     read += lines.length;
     remains = incompleteArchiveText(lines) ?? remains;
     log.push(...lines);
@@ -119,6 +127,8 @@ async function followTask(
       }
       silent = logError;
       if (!status.running) end = status.exitstatus ?? '';
+      else if (logError === null && logAt - grownAt >= UNREAPED_MS)
+        end = RESULT_LINE.exec(log.at(-1) ?? '')?.[1] ?? null;
     } catch (error) {
       if (signal?.aborted === true) throw interrupted(name, signal);
       if (!isTransient(error)) throw unreadableStateError(name, error);

@@ -103,7 +103,7 @@ function status(call: Call): unknown {
   const task = taskOf(call);
   demandOwn(call, 'Sys.Audit');
   if (task === null) throw parameterError({ upid: 'no such task' });
-  const running = call.world.tasks.isRunning(task);
+  const running = call.world.tasks.isRunning(task) || call.world.storages.hung.isUnreaped(task);
   const { endtime: _endtime, status: _status, ...entry } = taskEntry(task, running);
   return {
     ...entry,

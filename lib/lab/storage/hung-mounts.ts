@@ -8,8 +8,7 @@ export const API_WORKERS = 3;
 interface Hang {
   readonly storages: Set<string>;
   readonly since: number;
-  /** Each resumes one worker. */
-  readonly waiting: (() => void)[];
+  readonly waiting: { readonly since: number; readonly resume: () => void }[];
 }
 
 export class HungMounts {
@@ -33,7 +32,7 @@ export class HungMounts {
   }
 
   release(node: string): void {
-    for (const resume of this.#byNode.get(node)?.waiting ?? []) resume();
+    for (const { resume } of this.#byNode.get(node)?.waiting ?? []) resume();
     if (this.#byNode.delete(node)) this.#core.event(`node ${node}: its mounts respond again`);
   }
 
@@ -52,6 +51,18 @@ export class HungMounts {
     return Math.max(API_WORKERS - (this.#byNode.get(node)?.waiting.length ?? 0), 0);
   }
 
+  /** A blocked worker cannot reap its tasks. The lab assumes that it has started all that were running then. */
+  isUnreaped(task: {
+    readonly node: string;
+    readonly starttime: number;
+    readonly endtime: number | null;
+  }): boolean {
+    const waiting = this.#byNode.get(task.node)?.waiting ?? [];
+    return waiting.some(
+      ({ since }) => task.starttime <= since / 1000 && since / 1000 < (task.endtime ?? Infinity),
+    );
+  }
+
   blocks(node: string, storages: readonly string[] | 'all'): boolean {
     const hung = this.#byNode.get(node)?.storages;
     return hung !== undefined && (storages === 'all' || storages.some((id) => hung.has(id)));
@@ -59,6 +70,6 @@ export class HungMounts {
 
   /** Occupies a worker until the node's mounts are released, even after the client has gone. */
   occupyWorker(node: string): Promise<void> {
-    return new Promise((resume) => this.#byNode.get(node)?.waiting.push(resume));
+    return new Promise((resume) => this.#byNode.get(node)?.waiting.push({ since: this.#core.now(), resume }));
   }
 }

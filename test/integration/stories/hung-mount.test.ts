@@ -82,3 +82,14 @@ test('one alert names a node whose statistics have stopped, until they resume', 
 
 test('a reboot does not count as stopped statistics', () =>
   playHome(AUTOMATIC, ['cron', 'kill pve3', 'wait 6m', 'revive pve3', 'cron 5', stalled()]));
+
+test('a restore ends although the worker that started it is blocked', () =>
+  playHome(AUTOMATIC, [
+    'cron',
+    'mount of media hangs on pve2',
+    'run failover web --planned --yes &',
+    'wait 2m',
+    free('pve2', 2),
+    'expect running web on pve2',
+    'join',
+  ]));

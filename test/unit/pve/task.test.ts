@@ -40,7 +40,7 @@ async function failure(promise: Promise<unknown>): Promise<PveError> {
 
 test('the poll interval grows with the task’s duration up to 5 s, and log lines arrive once and in order', async () => {
   const clock = jumpingClock();
-  const { api } = fakeApi(250, 'OK', ['a', 'b', 'c', 'TASK OK']);
+  const { api } = fakeApi(250, 'OK', ['a', 'b', 'c', 'd']);
   const lines: string[] = [];
   const result = await waitForTask(api, UPID, {
     clock,
@@ -48,7 +48,7 @@ test('the poll interval grows with the task’s duration up to 5 s, and log line
     onLog: (more) => lines.push(...more),
   });
   assert.deepEqual(result, { exitstatus: 'OK' });
-  assert.deepEqual(lines, ['a', 'b', 'c', 'TASK OK']);
+  assert.deepEqual(lines, ['a', 'b', 'c', 'd']);
   assert.equal(clock.slept[0], 100);
   assert.equal(clock.slept.at(-1), 5000);
   let elapsed = 0;
