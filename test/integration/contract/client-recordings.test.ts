@@ -71,6 +71,7 @@ const READERS: readonly (readonly [RegExp, (data: unknown) => void])[] = [
   [/^\/nodes\/[^/]+\/qemu\/\d+\/config$/, (data) => configFromReply(schemas.ConfigReply.parse(data))],
   [/^\/nodes\/[^/]+\/(?:lxc|qemu)\/\d+\/snapshot$/, (data) => inspect.SnapshotsReply.parse(data)],
   [/^\/nodes\/[^/]+\/storage\/[^/]+\/status$/, (data) => schemas.StorageStatusReply.parse(data)],
+  [/^\/nodes\/[^/]+\/storage$/, (data) => schemas.StorageStatusesReply.parse(data)],
   [
     /^\/nodes\/[^/]+\/config$/,
     (data) => assert(inspect.NodeConfigReply.parse(data)['startall-onboot-delay'] >= 0),

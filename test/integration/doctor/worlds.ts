@@ -340,6 +340,7 @@ export const WORLDS: readonly Fault[] = [
         lab.link('pve3', false);
         return clock.sleep(20_000);
       }),
+    'endpoint-no-quorum',
   ],
   [
     'node-offline',

@@ -14,7 +14,7 @@ function story(title: string, layout: Layout, play: (home: SickHome) => Promise<
   if (title.includes(ONLY ?? '')) test(title, () => inSickHome(layout, play));
 }
 
-const STARTS = /110\/status\/start/;
+const STARTS = /\/110\/status\/start/;
 const FORCED = /status\/stop/;
 
 /** Waits for an alert, which must be the only one with a command, and name only one. */
