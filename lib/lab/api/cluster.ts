@@ -22,7 +22,8 @@ export const clusterRoutes: readonly Route[] = [
 
 function clusterStatus({ world, node: viewer }: Call): unknown {
   const { nodes, spec } = world;
-  const online = nodes.onlineFor(viewer);
+  const { lastMembers } = nodes.get(viewer);
+  const online = lastMembers ?? nodes.onlineFor(viewer);
   const entries = nodes.all().map((node) => ({
     id: `node/${node.name}`,
     name: node.name,
@@ -40,7 +41,7 @@ function clusterStatus({ world, node: viewer }: Call): unknown {
     type: 'cluster',
     name: spec.cluster,
     nodes: entries.length,
-    quorate: nodes.reportsQuorum(viewer) ? 1 : 0,
+    quorate: lastMembers !== undefined || nodes.reportsQuorum(viewer) ? 1 : 0,
     version: entries.length,
   };
   return [cluster, ...entries];

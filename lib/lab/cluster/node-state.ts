@@ -11,6 +11,8 @@ export interface NodeState {
   network: 'up' | 'cut';
   /** Whether the corosync link between the nodes works. All other traffic depends on `network`. */
   linked: boolean;
+  /** After corosync has stopped, the node's API keeps reporting a quorum of these (measured). */
+  lastMembers?: ReadonlySet<string> | undefined;
   /** A firewall silently drops the packets between this node and the others. */
   dropsPackets: boolean;
   api: boolean;

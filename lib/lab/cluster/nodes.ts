@@ -169,6 +169,7 @@ export class Nodes extends Membership {
     const node = this.get(name);
     if (node.linked === linked) return;
     node.linked = linked;
+    if (linked) node.lastMembers = undefined;
     this.core.event(`node ${name}: link to the other nodes ${linked ? 'reconnected' : 'cut'}`);
     if (!linked) this.#silence(node);
     this.#later(name, linked ? TIMES.heal : this.loss, () => {
@@ -177,6 +178,12 @@ export class Nodes extends Membership {
       node.silentSince = null;
     });
     this.core.changed();
+  }
+
+  /** To the other nodes, this is a lost link. Restoring that link starts corosync again. */
+  stopCorosync(name: string): void {
+    this.get(name).lastMembers = this.onlineFor(name);
+    this.link(name, false);
   }
 
   hang(name: string): void {

@@ -5,6 +5,11 @@ import type { Core } from '../core.ts';
 /** `max_workers` of pveproxy and of pvedaemon. */
 export const API_WORKERS = 3;
 
+/** Stands for whatever blocks one container's monitor process, which its status waits for. */
+export function mountOfContainer(vmid: number): string {
+  return `of CT ${vmid}`;
+}
+
 interface Hang {
   readonly storages: Set<string>;
   readonly since: number;

@@ -1,5 +1,6 @@
 /** The steps for troubles of a node that stays online. The task results follow Proxmox VE's source, and are unmeasured. */
 
+import { mountOfContainer } from '../../../lib/lab/storage/hung-mounts.ts';
 import type { TaskFault } from '../../../lib/lab/tasks.ts';
 import { DAY_MS } from '../../../lib/util/units.ts';
 import { setResponse } from './guest-troubles.ts';
@@ -23,9 +24,16 @@ function crashAll(stage: Stage, node: string, faults: Readonly<Record<string, Ta
 const TROUBLES: Readonly<Record<string, (stage: Stage, node: string) => void>> = {
   'loses its VLAN': ({ lab }, node) => lab.detachGuests(node, Infinity),
   'restarts its bridge': ({ lab, clock }, node) => lab.detachGuests(node, clock.now()),
+  'stops corosync': ({ lab }, node) => lab.stopCorosync(node),
   'starts no guest': (stage, node) => crashAll(stage, node, { start: { error: 'startup failed' } }),
   'loses its pool': (stage, node) =>
     crashAll(stage, node, { start: NO_POOL, dump: NO_POOL, restore: NO_POOL }),
+  'hangs in its containers'(stage, node) {
+    for (const { hostname, vmid } of guestsOn(stage, node)) {
+      setResponse(stage, hostname, 'never', node);
+      stage.lab.storages.hung.hang(mountOfContainer(vmid), node);
+    }
+  },
   'suspends its pool'(stage, node) {
     for (const { hostname } of guestsOn(stage, node)) setResponse(stage, hostname, 'never', node);
     const shutdown = { error: 'container did not stop', afterMs: 125_000 };

@@ -1,4 +1,5 @@
 import type { StorageSpec } from '../../spec.ts';
+import { mountOfContainer } from '../../storage/hung-mounts.ts';
 import { isDirectory, isPbs, isShared, allowsContent } from '../../storage/types.ts';
 import type { World } from '../../world.ts';
 import type { Caller } from '../access/auth.ts';
@@ -18,6 +19,8 @@ export const storageRoutes: readonly Route[] = [
 /** The storages that an API worker accesses before it responds (Proxmox's source). */
 export function accessedStorages(endpoint: string, { world, node, params }: Call): string[] | 'all' {
   if (endpoint.endsWith('{storage}/status')) return 'all';
+  if (/lxc\/\{vmid\}\/(status\/current|interfaces)$|^PUT .*lxc\/\{vmid\}\/config$/.test(endpoint))
+    return [mountOfContainer(Number(params.must('vmid')))];
   if (endpoint === 'GET /nodes/{node}/storage') {
     const wanted = splitList(params.text('content') ?? '');
     if (wanted.length === 0) return 'all';
