@@ -9,6 +9,7 @@ export const LostCall = z.object({
   vmid: z.number().optional(),
   /** Epoch ms. */
   sentAt: z.number(),
+  /** While the call is still open, the time of its timeout. */
   lostAt: z.number(),
 });
 export type LostCall = z.infer<typeof LostCall>;

@@ -40,14 +40,14 @@ export function blockingOf({ method, path, params = {}, node, activates }: Call)
     const includes = typeof params['storage'] === 'string' ? [ofStorage(params['storage'])] : [];
     return { node, kind: 'content', subject: ofStorage(storageOf(archive)), includes };
   }
-  if (area !== 'lxc' || method !== 'GET') return null;
-  if (id === undefined) return { node, kind: 'container', subject: ALL_CONTAINERS };
-  return part === 'status' || part === 'interfaces'
-    ? { node, kind: 'container', subject: `CT ${id}`, vmid: Number(id) }
-    : null;
+  if (area !== 'lxc') return null;
+  if (id === undefined && method === 'GET') return { node, kind: 'container', subject: ALL_CONTAINERS };
+  // Proxmox VE applies a changed config to the running container.
+  const asksContainer = method === 'GET' ? part === 'status' || part === 'interfaces' : part === 'config';
+  return asksContainer ? { node, kind: 'container', subject: `CT ${id}`, vmid: Number(id) } : null;
 }
 
-export function isAboutContainer({ subject, vmid }: LostCall): boolean {
+export function isAboutContainer({ subject, vmid }: Pick<LostCall, 'subject' | 'vmid'>): boolean {
   return vmid !== undefined || subject === ALL_CONTAINERS;
 }
 

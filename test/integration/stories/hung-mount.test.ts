@@ -93,3 +93,13 @@ test('a restore ends although the worker that started it is blocked', () =>
     'expect running web on pve2',
     'join',
   ]));
+
+test('commands that overlap before the first timeout leave the last worker', () =>
+  playHome(AUTOMATIC, [
+    'cron',
+    'mount of nas hangs on pve1',
+    ...[1, 2, 3, 4].flatMap(() => ['run backup list &', 'wait 2s']),
+    'wait 2m',
+    free('pve1', 1),
+    'join',
+  ]));
