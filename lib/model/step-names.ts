@@ -87,7 +87,10 @@ export function operationLabel({ kind, reason, data }: Operation): string {
 /** How an operation's status is displayed. A start or restart whose checks still fail is stored as cancelled. */
 export function statusLabel(op: Pick<Operation, 'kind' | 'status' | 'steps'>): string {
   const isInPlace = op.kind === 'start' || op.kind === 'restart';
-  const stillFails = op.steps.some(({ name, status }) => name === 'verify' && status === 'failed');
+  const stillFails = op.steps.some(
+    ({ name, status, task }) =>
+      status === 'failed' && (name === 'verify' || (name === 'start' && task !== null)),
+  );
   return op.status === 'cancelled' && isInPlace && stillFails ? 'did not help' : op.status;
 }
 

@@ -15,6 +15,7 @@ import { toJson } from '../../tell/formats/json.ts';
 import { pauseLines } from '../../tell/formats/suspensions.ts';
 import { createHeartbeat, type Heartbeat } from '../../tell/heartbeat.ts';
 import { protectionSummary } from '../../tell/notify/broken-inventory.ts';
+import { stalledNodeWarnings } from '../../tell/notify/visibility-alerts.ts';
 import { explainCopies, explainDecision } from '../../tell/progress/format.ts';
 import { autoOffLines, uncountedLines } from '../../tell/views/inaction.ts';
 import { healthText, statusRows, type StatusRow } from '../../tell/views/status-table.ts';
@@ -234,6 +235,7 @@ async function runAndPrint(
       ...terminalHints(session, args, { state: result.state, rows, begun }),
       ...result.problems.map(problemText),
     ]);
+  printWarnings(invocation.io, stalledNodeWarnings(session.state.read()));
   if (args.json)
     invocation.io.out(
       toJson(

@@ -6,6 +6,7 @@ import type { Situation } from '../../model/situation.ts';
 import { listed } from '../../util/text.ts';
 import { DAY_MS, formatMoment, HOUR_MS } from '../../util/units.ts';
 import { failoverNodeCommand } from '../remedies/failed-node.ts';
+import { failOverByPower } from '../remedies/running-node.ts';
 import { chooseBackup, LATEST_BACKUP } from './choose.ts';
 import { createdAtByHostClock } from './clocks.ts';
 import { knownMacs } from './identity.ts';
@@ -14,10 +15,12 @@ import { backupsForTargets } from './storages.ts';
 /** The backups keep aging, and the command must work until the first reminder replaces it. */
 const READ_WITHIN_MS = 4 * HOUR_MS;
 
+/** `byPower`: the node cannot stop these guests. */
 export function leaveNodeAdvice(
   node: Target,
   guests: readonly { readonly guest: ProtectedGuest; readonly current: Copy }[],
   { inventory, observation, state, now }: Situation,
+  { byPower = false } = {},
 ): string {
   const saved = guests.flatMap(({ guest, current }) => {
     const macs = knownMacs(guest, current, observation, state.containers[guest.name]);
@@ -38,5 +41,9 @@ export function leaveNodeAdvice(
     saved.some((each) => each.guest === guest) ? [] : guest.name,
   );
   const rest = unsaved.length === 0 ? '' : `. There is no usable backup of ${listed(unsaved)}`;
-  return `run \`${command} --backup ${LATEST_BACKUP}${accept}\`. A guest whose fresh backup fails then loses at most its changes since ${formatMoment(oldest, now)}${rest}`;
+  const flags = ` --backup ${LATEST_BACKUP}${accept}`;
+  const loses = `then loses at most its changes since ${formatMoment(oldest, now)}${rest}`;
+  return byPower
+    ? `migrate its working guests and ${failOverByPower(inventory, node, flags)}. Each guest ${loses}`
+    : `run \`${command}${flags}\`. A guest whose fresh backup fails ${loses}`;
 }

@@ -8,14 +8,15 @@ import { isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { knownTask } from '../../model/cluster/last-task.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import { lacksStatistics } from '../../model/cluster/node-online.ts';
+import type { GuestDetail, NodeView, Observation } from '../../model/cluster/observation.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import { HOUR_MS } from '../../util/units.ts';
 import { respondsWithError } from './responses.ts';
 
 /** The time that a guest gets to recover after the cure of another one, on which it may depend. */
 const FOLLOW_MS = 30_000;
-/** One failed start or backup may be the guest's own fault. */
+/** One failed start, stop or backup may be the guest's own fault. */
 const GUESTS_TO_BLAME_NODE = 2;
 
 interface Known {
@@ -79,6 +80,28 @@ export function backupFailureOf(name: string, { containers }: Known['state']): s
   );
   const applies = failures.length >= GUESTS_TO_BLAME_NODE || failures[0]?.guest === name;
   return applies ? (failures[0]?.why ?? null) : null;
+}
+
+/**
+ * Whether an attempt to stop a failing guest would hang: its forced stop has, or those of two others during its outage.
+ * Or the container does not report its state, on a node whose statistics have stopped.
+ */
+export function cannotBeStopped(
+  name: string,
+  { state: { containers }, now }: Known,
+  node: Pick<NodeView, 'online' | 'apiAnswers' | 'uptimeSeconds'>,
+  { status, type }: Pick<GuestDetail, 'status' | 'type'>,
+): boolean {
+  const outage = outageOf(containers[name]);
+  if (outage === null || !node.online || status === 'stopped') return false;
+  if (status === null && type !== 'qemu' && lacksStatistics(node)) return true;
+  const since = Math.max(outage.since, now - (node.uptimeSeconds ?? Infinity) * 1000);
+  const stuck = Object.values(containers).filter(
+    (guest) =>
+      guest.stopFailed?.node === outage.node &&
+      guest.stopFailed.at >= Math.max(since, outageOf(guest)?.since ?? Infinity),
+  );
+  return stuck.length >= GUESTS_TO_BLAME_NODE || stuck[0] === containers[name];
 }
 
 /** Returns `startFailed` updated with one poll. Any start counts: ours, an operator's, or that at a boot. */

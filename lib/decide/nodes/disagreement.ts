@@ -14,16 +14,57 @@ export function endpointDisagreement(view: ClusterView, node?: string): string |
   const differing = others.find((e) => !sameNames(e.online, first?.online ?? []));
   if (first !== undefined && differing !== undefined)
     return `the nodes of cluster ${view.cluster} disagree (${membershipText(first)}; ${membershipText(differing)})`;
+  const stale = staleQuorumNode(view);
+  if (stale !== undefined) return `${stale} reports quorum, but the other nodes do not see it`;
   return node !== undefined && isOutsideCluster(view, node)
     ? `cluster ${view.cluster} reports ${node} as offline although its API responds`
     : null;
 }
 
-/** Whether a node responds, although a quorate cluster lists it as offline. */
+/**
+ * A node that claims a quorum whose other responding members all list it as offline. Its corosync has stopped, after
+ * which its API repeats the last status (docs/dev/proxmox.md, “Quorum”).
+ */
+export function staleQuorumNode(view: ClusterView | null | undefined): string | undefined {
+  const responding =
+    view?.endpoints.flatMap(({ ok, node, ...rest }) => (ok && node !== null ? { ...rest, node } : [])) ?? [];
+  return responding.find(({ node, quorate, online }) => {
+    const members = responding.filter((other) => other.node !== node && online.includes(other.node));
+    return quorate && members.length > 0 && members.every((other) => !other.online.includes(node));
+  })?.node;
+}
+
+/** Whether a node responds, although its cluster lists it as offline. */
 export function isOutsideCluster(view: ClusterView | null | undefined, node: string): boolean {
+  if (staleQuorumNode(view) === node) return true;
   const seen = view?.nodes.find(({ name }) => name === node);
   if (view?.quorate !== true || view.standalone || seen?.online !== false) return false;
   return seen.apiAnswers === true || view.endpoints.some((e) => e.ok && e.node === node);
+}
+
+/**
+ * The responding nodes, if there are several and no two see each other: corosync has failed then, and not a node. One
+ * side alone proves no contact, since a node whose corosync has stopped keeps its last list of members.
+ */
+export function isolatedNodes(view: ClusterView | undefined): string[] {
+  const responding = view?.endpoints.filter(({ ok }) => ok) ?? [];
+  const names = [...new Set(responding.flatMap(({ node }) => node ?? []))].toSorted();
+  const sees = (a: string, b: string): boolean =>
+    responding.some(({ node, online }) => node === a && online.includes(b));
+  const hasContact = names.some((a) => names.some((b) => a !== b && sees(a, b) && sees(b, a)));
+  return names.length > 1 && !hasContact ? names : [];
+}
+
+/** A restart of corosync alone would leave the QDevice's service stopped. */
+export function restartCorosyncCommand(view: ClusterView | null | undefined): string {
+  return `systemctl restart corosync${view?.hasQdevice === true ? ' corosync-qdevice' : ''}`;
+}
+
+export function reconnectAdvice(view: ClusterView | undefined): string {
+  const check = 'check the network between the nodes';
+  return isolatedNodes(view).length === 0
+    ? check
+    : `${check}; if it works, run \`${restartCorosyncCommand(view)}\` on each`;
 }
 
 function sameNames(a: readonly string[], b: readonly string[]): boolean {

@@ -13,6 +13,7 @@ import { DAY_MS } from '../../util/units.ts';
 import { outdatedText } from '../copies/outdated-view.ts';
 import { bootOrder, type BootOrder } from './boot-order.ts';
 import { clusterDownAlert, stalledNodes, type ClusterDownInput } from './cluster-down.ts';
+import { reconnectAdvice, isolatedNodes } from './disagreement.ts';
 
 const POWER_ON_ADVICE = 'power on the nodes that do not respond, or check their network';
 /** A two-node cluster can continue without the failed node. Conditions apply, so this refers to the runbook. */
@@ -169,7 +170,8 @@ function nextStep(
   if (!endpoints.some(({ ok, failure, silent }) => ok || (failure === 'network' && silent !== true)))
     return null;
   if (order !== null) return order.text;
-  if (!endpoints.some(({ silent }) => silent === true)) return null;
+  if (!endpoints.some(({ silent }) => silent === true))
+    return isolatedNodes(view).length > 0 ? reconnectAdvice(view) : null;
   return `${POWER_ON_ADVICE}${state.clusters[cluster]?.nodes.length === 2 ? TWO_NODE_ADVICE : ''}`;
 }
 

@@ -13,7 +13,7 @@ import type { Assessment } from '../decision-input.ts';
 import { withRemedy, fail, stopAt, stoppingGate } from '../gate.ts';
 import { backupFailureOf, sickNodeOf } from '../health/sick-node.ts';
 import { startError } from '../in-place/in-place.ts';
-import { isOutsideCluster } from '../nodes/disagreement.ts';
+import { restartCorosyncCommand, isOutsideCluster } from '../nodes/disagreement.ts';
 import { whyLeftAlone } from './left-alone.ts';
 
 const MAX_SEPARATE_STEPS = 2;
@@ -43,11 +43,25 @@ export function withNodeAdvice(
     );
   };
   const advised = [
+    ...byNode(isHung).flatMap((guests) => adviseHung(guests, situation)),
     ...byNode(isStranded).flatMap((guests) => adviseStranded(guests, situation)),
     ...byNode((guest) => firstTryOf(guest) !== undefined).flatMap(adviseInPlace),
     ...byNode(isInDoubt).flatMap((guests) => adviseInDoubt(guests, situation)),
   ];
   return decisions.map((own) => advised.find(({ container }) => container === own.container) ?? own);
+}
+
+function isHung({ decision }: Waiting): boolean {
+  return stoppingGate(decision)?.[INTERNAL]?.needsPowerOff === true;
+}
+
+function adviseHung(guests: OfOneNode, situation: Situation): Decision[] {
+  const [{ current }] = guests;
+  const leave = leaveNodeAdvice(current, guests, situation, { byPower: true });
+  return withGate(guests, (stuck) => ({
+    ...withRemedy(stuck, `${stuck.flip}. If that does not help, ${leave}`),
+    [INTERNAL]: { ...stuck[INTERNAL], sickNode: nodeKey(current) },
+  }));
 }
 
 /** Whether the node cannot back the guest up, or is sick while automatic failover is off. */
@@ -110,15 +124,10 @@ function failoverOf(guests: OfOneNode): string {
 }
 
 /** Whether the failure does not count although it has lasted, and the guest's node may be the cause. */
-function isInDoubt({ guest, verdict, current }: Waiting, { observation, state, now }: Situation): boolean {
+function isInDoubt({ guest, verdict }: Waiting, { state, now }: Situation): boolean {
   const { firstFailureAt = null, stoppedByHand } = state.containers[guest.name] ?? {};
-  if (verdict[INTERNAL]?.doubt === undefined || firstFailureAt === null || stoppedByHand != null)
-    return false;
-  return (
-    now - firstFailureAt >= Math.max(guest.serviceGraceMs, guest.intervalMs * guest.failureThreshold) &&
-    (verdict[INTERNAL].mayBeNode === true ||
-      isOutsideCluster(observation.clusters[current.cluster], current.node))
-  );
+  if (verdict[INTERNAL]?.mayBeNode !== true || firstFailureAt === null || stoppedByHand != null) return false;
+  return now - firstFailureAt >= Math.max(guest.serviceGraceMs, guest.intervalMs * guest.failureThreshold);
 }
 
 function adviseInDoubt(guests: OfOneNode, { observation }: Situation): Decision[] {
@@ -128,7 +137,7 @@ function adviseInDoubt(guests: OfOneNode, { observation }: Situation): Decision[
     ? fail(
         'quorum',
         `${node} responds, but is outside the cluster, so its guests cannot be restarted or moved`,
-        `check its corosync link, then run \`systemctl restart corosync\` on ${node}`,
+        `check its corosync link, then run \`${restartCorosyncCommand(observation.clusters[cluster])}\` on ${node}`,
       )
     : fail(
         'answers',

@@ -14,6 +14,7 @@ import { listed } from '../../util/text.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { nodesThatMissedFailover } from '../copies/outdated-view.ts';
 import { canaryShortfall } from '../nodes/canaries.ts';
+import { reconnectAdvice } from '../nodes/disagreement.ts';
 import { hasResponded, responseFrom, stepAgainstResponse } from '../proof/failed-reads.ts';
 import { failOver, ifFailed, unplug } from '../remedies/failed-node.ts';
 import { lowerVotes } from '../remedies/safeguards.ts';
@@ -88,7 +89,7 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
     forbidden === null || view === undefined
       ? advice`${unplug(situation, peer)}, then ${failOver(situation, peer, { runOn: node })}`
       : advice`${lowerVotes(view, nodes)}${advice`. To recover its guests, ${failOver(situation, peer, { runOn: node })}` ?? ''}`;
-  const check = 'check the network between the nodes';
+  const check = reconnectAdvice(view);
   const step = stepAgainstResponse(peer, situation, new Set());
   const first = step === null ? '' : `${step}, `;
   const next = {

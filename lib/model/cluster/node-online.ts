@@ -30,6 +30,6 @@ export function lacksStatistics({
   online,
   apiAnswers,
   uptimeSeconds,
-}: ClusterView['nodes'][number]): boolean {
+}: Pick<ClusterView['nodes'][number], 'online' | 'apiAnswers' | 'uptimeSeconds'>): boolean {
   return online && apiAnswers === true && uptimeSeconds === null;
 }

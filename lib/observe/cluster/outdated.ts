@@ -8,6 +8,7 @@
  */
 
 import { findOutdatedEntries } from '../../decide/copies/outdated-view.ts';
+import { staleQuorumNode } from '../../decide/nodes/disagreement.ts';
 import { diskContent, isTask } from '../../model/cluster/guest-kind.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -121,7 +122,8 @@ async function readQdevice(
 ): Promise<Reading> {
   const { cluster, nodes, quorate } = view;
   // Proxmox VE supports a QDevice only with an even number of nodes.
-  if (!quorate || nodes.length % 2 === 1 || nodes.every(({ online }) => online)) return {};
+  if (!quorate || nodes.length % 2 === 1) return {};
+  if (nodes.every(({ online }) => online) && staleQuorumNode(view) === undefined) return {};
   const known = state.clusters[cluster]?.hasQdevice;
   if (known !== undefined) return { hasQdevice: known };
   const device = await orUnknown(api.inspect.qdevice({ signal, timeoutMs: NODE_DEADLINE_MS }), signal);

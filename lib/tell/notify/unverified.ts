@@ -96,7 +96,7 @@ function whyUnknown(
       return inCluster(name, () => null);
     case 'node':
       return inCluster(name, ({ nodes }) =>
-        nodes.some((node) => node.name === place && node.uptimeSeconds === null)
+        nodes.some((node) => node.name === place && (node.uptimeSeconds === null || node.apiAnswers !== true))
           ? `${place} does not respond`
           : null,
       );

@@ -22,7 +22,8 @@ const FAULTS = {
     home.step(
       'a pool may run full',
       'fill local-lvm on pve1',
-      ...home.apps.map((name) => `break ${name} on pve1`),
+      // The lab itself pauses the VMs.
+      ...home.containers.map((name) => `break ${name} on pve1`),
     ),
   'no start': (home) => home.step('pve1 starts no guest'),
   async 'hung mount'(home) {
@@ -31,7 +32,7 @@ const FAULTS = {
     for (const name of home.apps) home.breakUntilRestart(name);
   },
   async 'outside corosync'(home) {
-    await home.step('link of pve1 cut');
+    await home.step(home.apps.length % 3 === 1 ? 'pve1 stops corosync' : 'link of pve1 cut');
     for (const name of home.apps) home.breakUntilRestart(name);
   },
 } satisfies Record<string, (home: SickHome) => Promise<void>>;
@@ -43,6 +44,7 @@ const stories = fc.record({
   nodes: fc.constantFrom(2, 3),
   setup: fc.constantFrom('cron', 'init'),
   isSpareEmpty: fc.constantFrom(false, false, true),
+  hasVms: fc.boolean(),
 });
 
 /** While app0 is down, the other guests of pve1 return an error page, wherever they run. */
@@ -56,12 +58,16 @@ function shareDependency(home: SickHome): void {
 /** Follows the steps of one alert in their order, until the guests serve or a later alert replaces it. */
 async function obey(home: SickHome, text: string): Promise<void> {
   const asked = home.requests.length;
-  if (/corosync|network between|network cable/.test(text)) return home.step('link of pve1 mended');
-  const inPlace = text.match(/(?<=`)pct (start|reboot) \d+(?=`)/g) ?? [];
+  if (text.includes('`systemctl restart corosync`')) return home.step('link of pve1 mended');
+  if (text.includes('local-lvm has free space')) await home.step('drain local-lvm on pve1');
+  const inPlace = text.match(/(?<=`)(pct|qm) (start|reboot|resume) \d+(?=`)/g) ?? [];
   for (const command of inPlace) await onNode(home.stage, 'pve1', command);
   if (inPlace.length > 0) await home.minutes(2, () => home.down.length === 0);
-  for (const command of recoveryCommands(text)) {
-    if (home.down.length === 0 || home.requests.length > asked) return;
+  for (const command of recoveryCommands(text).filter((each) => each.startsWith('proxwarden'))) {
+    const [guest = ''] = /app\d/.exec(command) ?? [];
+    const later = home.requests.slice(asked).flatMap((alert) => recoveryCommands(alert.text));
+    if (home.down.length === 0 || later.some((each) => each.includes(guest) || each.includes('--node')))
+      return;
     const { code, output } = await home.type(command);
     // A fresh backup of one guest is worth a try, and its failure names the command that accepts the loss.
     const accepting =
@@ -90,11 +96,7 @@ for (const seed of seeds)
         };
         await begin(home);
         const asks = (from: number) =>
-          home.inbox
-            .slice(from)
-            .findLast(
-              ({ text }) => recoveryCommands(text).length > 0 || /corosync|network between/.test(text),
-            );
+          home.inbox.slice(from).findLast(({ text }) => recoveryCommands(text).length > 0);
         for (let [round, read] = [0, 0]; ; round += 1) {
           await home.minutes(15, () => home.down.length === 0 || asks(read) !== undefined);
           if (home.down.length === 0) break;

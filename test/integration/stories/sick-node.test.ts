@@ -2,12 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { onNode, atTerminal } from '../../faults/random/default-setup/terminal.ts';
 import {
   inSickHome,
   recoveryCommands,
   type Layout,
   type SickHome,
 } from '../../faults/random/sick-node/home.ts';
+import { password } from '../../secrets.ts';
 import { ONLY } from '../../support/switches.ts';
 
 function story(title: string, layout: Layout, play: (home: SickHome) => Promise<void>): void {
@@ -30,6 +32,7 @@ story('a crashed guest serves within 70 s, and a message says so', { guests: 1 }
   await home.step('crash 110');
   await home.minutes(4 / 6);
   assert.equal(home.calls(STARTS), 0);
+  assert.doesNotMatch(home.stage.finish(), /left to recover/);
   await home.recovers(0.5);
   await home.minutes(1);
   assert.deepEqual(
@@ -192,17 +195,96 @@ story(
   },
 );
 
-story(
-  'a node outside the cluster is reported by the daily check',
-  { guests: 1, isSparse: true },
-  async (home) => {
-    await home.step('link of pve1 cut');
-    await home.hours(25);
-    await home.minutes(2);
-    assert.match(home.requests[0]?.text ?? '', /responds, but is outside the cluster/);
-    assert.doesNotMatch(home.inbox.map(({ text }) => text).join(), /QDevice|pve1 is down/);
-  },
-);
+for (const [fault, nodes] of [
+  ['link of pve1 cut', 3],
+  ['pve1 stops corosync', 3],
+  ['pve1 stops corosync', 2],
+] as const)
+  story(
+    `the daily check reports "${fault}" among ${nodes} nodes`,
+    { guests: 1, nodes, isSparse: true },
+    async (home) => {
+      await home.step(fault);
+      await home.hours(25);
+      await home.minutes(2);
+      assert.match(home.requests[0]?.text ?? '', /responds, but is outside the cluster/);
+      assert.doesNotMatch(home.inbox.map(({ text }) => text).join(), /QDevice|pve1 is down/);
+    },
+  );
+
+for (const layout of [
+  { nodes: 2 },
+  { nodes: 2, isSpareEmpty: true },
+  { nodes: 3 },
+  { nodes: 3, isSpareEmpty: true },
+] as const)
+  for (const fault of ['link of pve1 cut', 'pve1 stops corosync'])
+    story(
+      `after "${fault}", failed guests have one alert and one command: ${JSON.stringify(layout)}`,
+      { guests: 7, isSparse: true, ...layout },
+      async (home) => {
+        await home.step(fault, ...home.apps.map((name) => `break ${name}`));
+        await home.minutes(12);
+        assert.equal(await onlyCommand(home), 'systemctl restart corosync');
+        assert.deepEqual([...home.stopped, ...home.faults], []);
+        assert.doesNotMatch(home.stage.finish(), /check the network of the ProxWarden host/);
+      },
+    );
+
+for (const layout of [{ nodes: 2 }, { nodes: 3 }, { nodes: 2, hasQdevice: true }] as const)
+  story(
+    `a node that runs ProxWarden advises restarting its stopped corosync: ${JSON.stringify(layout)}`,
+    { guests: 1, setup: 'init', isSparse: true, ...layout },
+    async (home) => {
+      await home.step('pve1 stops corosync');
+      await home.minutes(12);
+      assert.deepEqual(recoveryCommands(home.inbox.map(({ text }) => text).join()), [
+        `systemctl restart corosync${'hasQdevice' in layout ? ' corosync-qdevice' : ''}`,
+      ]);
+    },
+  );
+
+for (const fault of ['hangs in its containers', 'suspends its pool'])
+  for (const layout of [{ nodes: 3 }, { nodes: 2, backupAge: '50h' }] as const)
+    story(
+      `a node that ${fault} keeps its API, and has one command: ${JSON.stringify(layout)}`,
+      { guests: 5, isSparse: true, ...layout },
+      async (home) => {
+        await home.step(`pve1 ${fault}`);
+        await home.minutes(15);
+        const [command = '', ...others] = recoveryCommands(home.requests.map(({ text }) => text).join());
+        assert.match(command, /failover --node pve1/);
+        await home.minutes(15);
+        assert.deepEqual([others, home.inbox.length <= 6], [[], true]);
+        assert.ok(home.stage.lab.storages.hung.freeWorkers('pve1') > 0);
+        await home.step('kill pve1');
+        await home.minutes(0.5);
+        // Without a root shell, only the owner can lower the votes, and is told so once that is safe.
+        if (layout.nodes === 2) {
+          assert.match((await home.type(command)).output, /run `pvecm expected 1` on pve2/);
+          await onNode(home.stage, 'pve2', 'pvecm expected 1');
+        }
+        assert.doesNotMatch(home.inbox.map(({ title }) => title).join(), /statistics again/);
+        assert.equal((await home.type(command)).code, 0);
+        assert.deepEqual(home.down, []);
+      },
+    );
+
+for (const command of ['init', 'backup list'])
+  story(
+    `a repeated ${command} leaves an API worker beside a hung mount`,
+    { guests: 1, nodes: 2, setup: 'init', isSparse: true },
+    async (home) => {
+      const nodes = ['pve1', 'pve2'];
+      await home.step(...nodes.map((node) => `mount of nas hangs on ${node}`));
+      for (let n = 0; n < 3; n += 1)
+        await atTerminal(home.stage, command, [
+          [/Password of root/, password('root')],
+          [/Install the service|from all nodes/, 'no'],
+        ]);
+      for (const node of nodes) assert.ok(home.stage.lab.storages.hung.freeWorkers(node) > 0, node);
+    },
+  );
 
 for (const [layout, flags] of [
   [{ guests: 5 }, ''],
@@ -266,3 +348,18 @@ for (const backupAge of ['15h', '50h'])
       assert.deepEqual(home.down, []);
     },
   );
+
+story('cron mails stopped statistics once, although all guests serve', { guests: 1 }, async (home) => {
+  const count = (): number => home.stage.finish().split('warning: pve1 responds, but reports no').length - 1;
+  await home.step('mount of media hangs on pve1');
+  await home.minutes(7);
+  assert.equal(count(), 0);
+  await home.minutes(6);
+  assert.equal(count(), 1);
+});
+
+story('a start that fails is not reported as cancelled', { guests: 1 }, async (home) => {
+  await home.step('pve1 starts no guest');
+  await home.recovers(8);
+  assert.doesNotMatch(home.stage.finish(), /cancelled/);
+});

@@ -1,4 +1,4 @@
-/** A home whose containers `app0`, `app1`, … share pve1, and an owner who runs the commands that the alerts name. */
+/** A home whose guests `app0`, `app1`, … share pve1, and an owner who runs the commands that the alerts name. */
 
 import assert from 'node:assert/strict';
 import { withBlocks } from '../../../support/harness/inventory.ts';
@@ -17,6 +17,9 @@ export interface Layout {
   readonly isSpareEmpty?: boolean;
   /** The guests are in the nodes' subnet. */
   readonly isFlat?: boolean;
+  /** `app1`, `app3`, … are VMs. */
+  readonly hasVms?: boolean;
+  readonly hasQdevice?: boolean;
   readonly backupAge?: string;
   readonly shutdownSeconds?: number;
   /** A further line of the inventory's `defaults`. */
@@ -49,11 +52,13 @@ function guestsOf(layout: Layout) {
 
 function worldOf(layout: Layout): WorldFile {
   const { nodes = 3, setup = 'cron', backupAge = '15h' } = layout;
-  const [containers, storage] = [guestsOf(layout), setup === 'init without a NAS' ? 'local' : 'nas'];
+  const isVm = ({ name }: { name: string }): boolean => layout.hasVms === true && /[13579]$/.test(name);
+  const [guests, storage] = [guestsOf(layout), setup === 'init without a NAS' ? 'local' : 'nas'];
   const share = { type: 'nfs', server: '10.0.0.9', shared: true, sizeMiB: 4e6 };
   return WorldFile.parse({
     nodes: ['pve1', 'pve2', 'pve3'].slice(0, nodes),
     onNodes: setup !== 'cron',
+    qdevice: layout.hasQdevice,
     rootLogin: true,
     scheduler: 'quiet',
     throughputMiB: 100,
@@ -64,9 +69,10 @@ function worldOf(layout: Layout): WorldFile {
       { id: 'media', ...share, content: ['iso'] },
       ...(storage === 'nas' ? [{ id: 'nas', ...share, content: ['backup'] }] : []),
     ],
-    containers,
+    containers: guests.filter((guest) => !isVm(guest)),
+    vms: guests.filter(isVm).map((guest) => ({ ...guest, agent: true, config: {} })),
     jobs: [{ id: 'nightly', storage, prune: { 'keep-last': 3 } }],
-    backups: containers.map(({ vmid }) => ({ vmid, storage, age: backupAge })),
+    backups: guests.map(({ vmid }) => ({ vmid, storage, age: backupAge })),
   });
 }
 
@@ -137,6 +143,13 @@ export class SickHome extends Home {
     return this.apps.filter((name) => ![undefined, 'pve1'].includes(this.nodeOf(name)));
   }
 
+  get containers(): string[] {
+    const { containers } = this.stage.lab.status();
+    return this.apps.filter((_, n) =>
+      containers.some(({ vmid, type }) => vmid === 110 + n && type === 'lxc'),
+    );
+  }
+
   nodeOf(name: string): string | undefined {
     return this.stage.labs.running().find(({ hostname }) => hostname === name)?.node;
   }
@@ -185,7 +198,11 @@ export class SickHome extends Home {
 }
 
 export function recoveryCommands(text: string): string[] {
-  return [...new Set(text.match(/(?<=`)(proxwarden failover [^`]+|systemctl restart corosync)(?=`)/g))];
+  return [
+    ...new Set(
+      text.match(/(?<=`)(proxwarden failover [^`]+|systemctl restart corosync[^`]*|qm resume \d+)(?=`)/g),
+    ),
+  ];
 }
 
 export async function inSickHome(layout: Layout, story: (home: SickHome) => Promise<void>): Promise<void> {

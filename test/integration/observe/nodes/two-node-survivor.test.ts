@@ -9,6 +9,12 @@ test('advises checking the network if all nodes respond but each sees only itsel
   assert.deepEqual(partitionProblems({ ...view, problems }), problems, 'they reach each other');
   for (const endpoint of view.endpoints) endpoint.online = [endpoint.node ?? ''];
   assert.deepEqual(partitionProblems({ ...view, problems }), [
-    'pve1 and pve2 cannot reach each other, so none of them has quorum; check the cable between them',
+    'pve1 and pve2 cannot reach each other, so none of them has quorum',
   ]);
+});
+
+test('a stopped corosync that still lists the other node is no contact', () => {
+  const { view } = new World(['pve1', 'pve2']);
+  for (const endpoint of view.endpoints.slice(1)) endpoint.online = ['pve2'];
+  assert.match(partitionProblems(view).join(), /cannot reach each other/);
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { backupFailureOf, sickNodeOf } from '../../../../lib/decide/health/sick-node.ts';
+import { cannotBeStopped, backupFailureOf, sickNodeOf } from '../../../../lib/decide/health/sick-node.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import type { GuestState } from '../../../../lib/model/state/state.ts';
 import { MINUTE, NOW } from '../../../support/decide/parts.ts';
@@ -78,3 +78,20 @@ test('a sick node is the last target, for an hour', () => {
     ['pve2', 'pve3'],
   ]);
 });
+
+const unstopped = (facts: Partial<GuestState> = {}): GuestState =>
+  guest('pve1', { downSince: ago(20), stopFailed: event(5), ...facts });
+
+for (const [what, isStuck, others, { downFor = 90, uptimeSeconds = 86_400 }] of [
+  ['two forced stops have hung', true, [unstopped(), unstopped()], {}],
+  ['only another guest has hung', false, [unstopped()], {}],
+  ['one of two has recovered', false, [unstopped(), unstopped({ downSince: null })], {}],
+  ['its outage began later', false, [unstopped(), unstopped()], { downFor: 4 }],
+  ['the node has rebooted since', false, [unstopped(), unstopped()], { uptimeSeconds: 60 }],
+  ['the node only lacks statistics', false, [], { uptimeSeconds: null }],
+] as [string, boolean, GuestState[], { downFor?: number; uptimeSeconds?: number | null }][])
+  test(`a guest ${isStuck ? 'skips' : 'gets'} its restart if ${what}`, () => {
+    const node = { online: true, apiAnswers: true, uptimeSeconds };
+    const known = { state: stateWith(others, downFor), now: NOW };
+    assert.equal(cannotBeStopped('own', known, node, { status: 'running' }), isStuck);
+  });

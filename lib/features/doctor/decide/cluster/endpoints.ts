@@ -1,5 +1,6 @@
 /** Checks that the API endpoints respond, belong to this cluster, and present an accepted certificate. Pure. */
 
+import { staleQuorumNode } from '../../../../decide/nodes/disagreement.ts';
 import { movedEndpoints } from '../../../../decide/nodes/moved-endpoints.ts';
 import { removedNodes } from '../../../../decide/nodes/replaced.ts';
 import { isEndpointOfNode } from '../../../../model/cluster/node-key.ts';
@@ -108,7 +109,13 @@ function checkResponse(
         'use a separate inventory file for each cluster and each stand-alone node',
       ),
     ];
-  if (view !== undefined && view.ok && !view.quorate && cluster.view !== null)
+  if (
+    view !== undefined &&
+    view.ok &&
+    !view.quorate &&
+    cluster.view !== null &&
+    staleQuorumNode(cluster.view) === undefined
+  )
     return [
       finding(
         'endpoint-no-quorum',
