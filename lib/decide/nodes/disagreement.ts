@@ -15,7 +15,7 @@ export function endpointDisagreement(view: ClusterView, node?: string): string |
   if (first !== undefined && differing !== undefined)
     return `the nodes of cluster ${view.cluster} disagree (${membershipText(first)}; ${membershipText(differing)})`;
   const stale = staleQuorumNode(view);
-  if (stale !== undefined) return `${stale} reports quorum, but the other nodes do not see it`;
+  if (stale !== undefined) return `${stale} claims quorum although the other nodes do not see it`;
   return node !== undefined && isOutsideCluster(view, node)
     ? `cluster ${view.cluster} reports ${node} as offline although its API responds`
     : null;
