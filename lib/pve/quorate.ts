@@ -1,7 +1,7 @@
 /** Finds an endpoint that may be written to: one whose view is quorate. */
 
-import { unknownQuorumAt } from '../model/cluster/node-online.ts';
-import type { Clock } from '../util/clock.ts';
+import { staleQuorumNode, unknownQuorumAt } from '../model/cluster/node-online.ts';
+import { onDeadline, type Clock } from '../util/clock.ts';
 import { pollUntil } from '../util/poll.ts';
 import type { PveApi } from './api.ts';
 
@@ -41,6 +41,26 @@ export function readQuorateView(
   return firstQuorate(readViews(api, signal));
 }
 
+/** How long a write waits for a second node to confirm the quorum, in case the API of an online node hangs. */
+const CONFIRMATION_MS = 500;
+
+/** Whether the other nodes contradict a view in which all of them are online. Only then can they be expected to respond. */
+async function isStale(view: Endpoint, all: readonly Promise<Endpoint>[], clock: Clock): Promise<boolean> {
+  if (view.standalone || view.nodes.some(({ online }) => !online)) return false;
+  const endpoints = [view];
+  let cancel: (() => void) | undefined;
+  await new Promise((resolve, reject) => {
+    cancel = onDeadline(clock, CONFIRMATION_MS, undefined, resolve);
+    const arrivals = all.map(async (coming) => {
+      const other = await coming;
+      endpoints.push(other);
+      if (other.node !== view.node && other.online.includes(view.node ?? '')) resolve(null);
+    });
+    Promise.all(arrivals).then(resolve, reject);
+  }).finally(cancel);
+  return staleQuorumNode({ endpoints }) === view.node;
+}
+
 /** A step waits this long for an unknown quorum. A failover is then postponed, and keeps its place. */
 const UNKNOWN_QUORUM_MS = 60_000;
 
@@ -53,7 +73,11 @@ export function readQuorum(
   const read = async (): Promise<Endpoint[]> => {
     const views = readViews(api, signal);
     const quorate = await firstQuorate(views);
-    return quorate === undefined ? Promise.all(views) : [quorate];
+    if (quorate === undefined) return Promise.all(views);
+    if (!(await isStale(quorate, views, clock))) return [quorate];
+    return (await Promise.all(views)).map((view) =>
+      view.node === quorate.node ? { ...view, quorate: false } : view,
+    );
   };
   return pollUntil(clock, signal, {
     what: 'a node to report whether it has quorum',

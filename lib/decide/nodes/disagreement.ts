@@ -1,5 +1,6 @@
 /** Checks that all responding endpoints see the same cluster. Conflicting views prove nothing. Pure. */
 
+import { staleQuorumNode } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 
 /**
@@ -19,19 +20,6 @@ export function endpointDisagreement(view: ClusterView, node?: string): string |
   return node !== undefined && isOutsideCluster(view, node)
     ? `cluster ${view.cluster} reports ${node} as offline although its API responds`
     : null;
-}
-
-/**
- * A node that claims a quorum whose other responding members all list it as offline. Its corosync has stopped, after
- * which its API repeats the last status (docs/dev/proxmox.md, “Quorum”).
- */
-export function staleQuorumNode(view: ClusterView | null | undefined): string | undefined {
-  const responding =
-    view?.endpoints.flatMap(({ ok, node, ...rest }) => (ok && node !== null ? { ...rest, node } : [])) ?? [];
-  return responding.find(({ node, quorate, online }) => {
-    const members = responding.filter((other) => other.node !== node && online.includes(other.node));
-    return quorate && members.length > 0 && members.every((other) => !other.online.includes(node));
-  })?.node;
 }
 
 /** Whether a node responds, although its cluster lists it as offline. */

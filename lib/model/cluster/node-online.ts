@@ -33,3 +33,16 @@ export function lacksStatistics({
 }: Pick<ClusterView['nodes'][number], 'online' | 'apiAnswers' | 'uptimeSeconds'>): boolean {
   return online && apiAnswers === true && uptimeSeconds === null;
 }
+
+/**
+ * A node that claims a quorum whose other responding members all list it as offline. Its corosync has stopped, after
+ * which its API repeats the last status (docs/dev/proxmox.md, “Quorum”).
+ */
+export function staleQuorumNode(view: Pick<ClusterView, 'endpoints'> | null | undefined): string | undefined {
+  const responding =
+    view?.endpoints.flatMap(({ ok, node, ...rest }) => (ok && node !== null ? { ...rest, node } : [])) ?? [];
+  return responding.find(({ node, quorate, online }) => {
+    const members = responding.filter((other) => other.node !== node && online.includes(other.node));
+    return quorate && members.length > 0 && members.every((other) => !other.online.includes(node));
+  })?.node;
+}

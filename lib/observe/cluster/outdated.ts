@@ -8,10 +8,9 @@
  */
 
 import { findOutdatedEntries } from '../../decide/copies/outdated-view.ts';
-import { staleQuorumNode } from '../../decide/nodes/disagreement.ts';
 import { diskContent, isTask } from '../../model/cluster/guest-kind.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
-import { apiResponds } from '../../model/cluster/node-online.ts';
+import { staleQuorumNode, apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { OutdatedEntry } from '../../model/cluster/outdated-view.ts';
 import { withReadings, withViews, type Reading } from '../../model/cluster/reading.ts';

@@ -11,7 +11,7 @@ import { RUNS, SEED } from '../../support/switches.ts';
 import { onNode } from './default-setup/terminal.ts';
 import { inSickHome, recoveryCommands, type SickHome } from './sick-node/home.ts';
 
-const SAMPLE = [1, 2, 3, 4];
+const SAMPLE = [1, 2, 3, 4, 1_077_002_015];
 const MAX_MESSAGES = 10;
 
 const FAULTS = {

@@ -1,9 +1,9 @@
 /** Checks that the API endpoints respond, belong to this cluster, and present an accepted certificate. Pure. */
 
-import { staleQuorumNode } from '../../../../decide/nodes/disagreement.ts';
 import { movedEndpoints } from '../../../../decide/nodes/moved-endpoints.ts';
 import { removedNodes } from '../../../../decide/nodes/replaced.ts';
 import { isEndpointOfNode } from '../../../../model/cluster/node-key.ts';
+import { staleQuorumNode } from '../../../../model/cluster/node-online.ts';
 import type { NodeView } from '../../../../model/cluster/observation.ts';
 import type { Tls } from '../../../../model/inventory/references.ts';
 import { listed } from '../../../../util/text.ts';
