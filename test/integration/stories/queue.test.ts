@@ -173,8 +173,12 @@ async function fullPollsOfNextMinute(stage: Stage, steps: string[]): Promise<num
   const before = stage.clock.now();
   const minute = Math.ceil(before / 60_000) * 60_000;
   for (const step of steps) await play(stage, `in ${Math.round((minute - before) / 1000) + 25}s: ${step}`);
+  // The service may run on, and the state keeps only its last polls.
+  const polls = stage.clock.sleep(minute + 59_999 - before).then(() => stage.state().recentRuns);
   await play(stage, `cron ${SERVICE_FLAGS}`);
-  return stage.state().recentRuns.flatMap((at) => (at < minute ? [] : [Math.floor((at - minute) / 1000)]));
+  return (await stage.clock.run(polls)).flatMap((at) =>
+    at < minute ? [] : [Math.floor((at - minute) / 1000)],
+  );
 }
 
 /** Guests are queued. The first two copies respond at 4 s, and `web-8` runs on another node. */
