@@ -11,7 +11,7 @@ import {
 import type { CopyContents } from '../../decide/leftovers/cleanup.ts';
 import { giveUpAdvice } from '../../decide/leftovers/lost-disks.ts';
 import type { Loss } from '../../decide/leftovers/unique-data.ts';
-import type { Fit } from '../../decide/target/fit.ts';
+import type { Fit } from '../../decide/placement/fit.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { diskUsedBy } from '../../model/cluster/guest-lookup.ts';

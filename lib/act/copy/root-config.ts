@@ -1,7 +1,7 @@
 /** Checks and edits the settings of a new copy that only root may change. */
 
-import type { ConfigEdit } from '../../decide/target/config-edit.ts';
-import { rootDigests, rootSettingIssues, unknownRootSettings } from '../../decide/target/root-settings.ts';
+import type { ConfigEdit } from '../../decide/placement/config-edit.ts';
+import { rootDigests, rootSettingIssues, unknownRootSettings } from '../../decide/placement/root-settings.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';

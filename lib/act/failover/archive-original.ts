@@ -3,9 +3,9 @@
  * The current copy keeps serving meanwhile. The overwrite checks their result again (copy/overwrite-check.ts).
  */
 
-import { restoresAsRoot } from '../../decide/target/host-settings.ts';
-import { backupOmissions } from '../../decide/target/omissions.ts';
-import { rootDigests } from '../../decide/target/root-settings.ts';
+import { restoresAsRoot } from '../../decide/placement/host-settings.ts';
+import { backupOmissions } from '../../decide/placement/omissions.ts';
+import { rootDigests } from '../../decide/placement/root-settings.ts';
 import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
 import { withLinksDown } from '../../model/cluster/nets.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';

@@ -5,7 +5,7 @@
  */
 
 import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
-import { abortThreshold } from '../../decide/target/disk-space.ts';
+import { abortThreshold } from '../../decide/placement/disk-space.ts';
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { StorageStatus } from '../../model/cluster/storage.ts';
 import { INTERNAL } from '../../model/internal.ts';

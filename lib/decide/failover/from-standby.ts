@@ -14,11 +14,11 @@ import { isUninspected } from '../backups/choose.ts';
 import { knownMacs } from '../backups/identity.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail } from '../gate.ts';
+import { originOf, planBridges } from '../placement/bridges.ts';
+import { keysDroppedByToken } from '../placement/host-settings.ts';
+import type { PlacementInput } from '../placement/placement-input.ts';
 import { standbyName, usableStandbys, type StandbyChoice, backupInStandby } from '../standby/choose.ts';
 import { isLagAccepted, standbyLagMs } from '../standby/lag.ts';
-import { originOf, planBridges } from '../target/bridges.ts';
-import { keysDroppedByToken } from '../target/host-settings.ts';
-import type { PlacementInput } from '../target/placement-input.ts';
 import type { CandidateData, FailoverOutcome, Candidate } from './candidates.ts';
 import { backupGate } from './gates.ts';
 

@@ -11,9 +11,9 @@ import type { Copy, OriginalArchive } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { shellWord } from '../../util/text.ts';
 import { guestForTarget } from '../copies/clusters-and-vmids.ts';
-import { freeSpaceReserve, requiredDiskBytes, type RestoreContent } from '../target/disk-space.ts';
-import { droppedSettings } from '../target/dropped-settings.ts';
-import type { Fit } from '../target/fit.ts';
+import { freeSpaceReserve, requiredDiskBytes, type RestoreContent } from '../placement/disk-space.ts';
+import { droppedSettings } from '../placement/dropped-settings.ts';
+import type { Fit } from '../placement/fit.ts';
 import { mayChangeData } from './copy-history.ts';
 import type { Loss, UniqueData } from './unique-data.ts';
 

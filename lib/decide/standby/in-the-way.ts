@@ -15,11 +15,11 @@ import type { Standby } from '../../model/copies/standby.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import type { GuestCase } from '../decision-input.ts';
+import { requiredDiskBytes, restoredVolumes } from '../placement/disk-space.ts';
+import type { PlacementInput } from '../placement/placement-input.ts';
+import { choosePlacement, type Placement } from '../placement/placement.ts';
+import { resourceDemandOf } from '../placement/resource-demand.ts';
 import { failoverCommand } from '../refusal.ts';
-import { requiredDiskBytes, restoredVolumes } from '../target/disk-space.ts';
-import type { PlacementInput } from '../target/placement-input.ts';
-import { choosePlacement, type Placement } from '../target/placement.ts';
-import { resourceDemandOf } from '../target/resource-demand.ts';
 import { isLagAccepted, newestBackup, standbyLagMs } from './lag.ts';
 import { standbyModification } from './modified.ts';
 

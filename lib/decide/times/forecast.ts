@@ -10,7 +10,7 @@ import type { Operation } from '../../model/operation.ts';
 import { hasCopy, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import type { State } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
-import { sortForRecovery } from '../target/recovery-order.ts';
+import { sortForRecovery } from '../placement/recovery-order.ts';
 import { formatRoughDuration, type DurationEstimator } from './estimates.ts';
 import { estimateRecoveryTimes } from './queue.ts';
 

@@ -3,7 +3,7 @@
 import type { Startup } from '../../model/cluster/guest-config.ts';
 import type { Limits } from '../../model/inventory/inventory.ts';
 import { HOUR_MS } from '../../util/units.ts';
-import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../target/boot-order.ts';
+import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../placement/boot-order.ts';
 import type { RecoveryEstimate } from './estimates.ts';
 
 /** A guest in the queue. Times are milliseconds since the node failed, or since the operator's confirmation. */

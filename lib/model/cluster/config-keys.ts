@@ -35,7 +35,7 @@ type Rows = readonly (readonly [names: string, rule: KeyRule])[];
 
 const TRAVELS: KeyRule = { fate: 'travels' };
 const LEFT_BEHIND: KeyRule = { fate: 'left-behind' };
-/** Compared with each target in decide/target. */
+/** Compared with each target in decide/placement. */
 const CHECKED: KeyRule = { fate: 'needs-target' };
 const DISK: KeyRule = { ...CHECKED, part: 'disk' };
 const DEVICE: KeyRule = { ...CHECKED, part: 'device' };
@@ -49,7 +49,7 @@ const BOTH_KINDS: Rows = [
     'cpulimit cpuunits description meta nameserver onboot ostype protection searchdomain tags template',
     TRAVELS,
   ],
-  // It also orders the failovers of a node's guests (decide/target/boot-order.ts).
+  // It also orders the failovers of a node's guests (decide/placement/boot-order.ts).
   ['startup', TRAVELS],
   ['memory net[n]', CHECKED],
   ['hookscript', unchecked('that script and what it uses')],

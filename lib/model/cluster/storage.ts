@@ -50,7 +50,7 @@ export const BackupView = z.object({
    */
   clock: z.object({ aheadMs: z.number(), isSure: z.boolean() }).optional(),
   size: z.number(),
-  /** The size of a container's archive before compression (decide/target/unpacked-size.ts); absent: unknown. */
+  /** The size of a container's archive before compression (decide/placement/unpacked-size.ts); absent: unknown. */
   unpackedBytes: z.number().optional(),
   notes: z.string(),
   protected: z.boolean(),

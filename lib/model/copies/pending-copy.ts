@@ -22,5 +22,5 @@ export interface PendingCopy {
   readonly takes: ResourceDemand | null;
 }
 
-/** Bytes that are reserved on nodes and storages. The keys are those of decide/target/reservations.ts. */
+/** Bytes that are reserved on nodes and storages. The keys are those of decide/placement/reservations.ts. */
 export type Reservations = Map<string, number>;

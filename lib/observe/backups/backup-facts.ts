@@ -1,8 +1,8 @@
 /** Adds what only a guest's node knows about its backups: the paths that they exclude, and their unpacked size. Read-only. */
 
 import { parseBackupNotes } from '../../decide/backups/notes.ts';
-import { excludedFromBackup } from '../../decide/target/omissions.ts';
-import { withUnpackedSize } from '../../decide/target/unpacked-size.ts';
+import { excludedFromBackup } from '../../decide/placement/omissions.ts';
+import { withUnpackedSize } from '../../decide/placement/unpacked-size.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';

@@ -1,7 +1,7 @@
 /** Reads only the hardware that VMs need on their targets. What cannot be read stays unknown. */
 
 import pLimit from 'p-limit';
-import { requiredCpuFlags, versionedMachineType } from '../../decide/target/hardware.ts';
+import { requiredCpuFlags, versionedMachineType } from '../../decide/placement/hardware.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { pciAddresses, type NodeHardware } from '../../model/cluster/node-hardware.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';

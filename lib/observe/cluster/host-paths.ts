@@ -2,7 +2,7 @@
 
 import { allCopies } from '../../decide/copies/find-copies.ts';
 import type { Assessment } from '../../decide/decision-input.ts';
-import { leftOutOf, wantedSettings } from '../../decide/target/left-out.ts';
+import { leftOutOf, wantedSettings } from '../../decide/placement/left-out.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { HostSetting } from '../../model/cluster/host-settings.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';

@@ -1,7 +1,7 @@
 /** Keeps the alerts whose condition a poll could neither see nor rule out. Only what was seen to end gets an all-clear. Pure. */
 
 import { hasConnectivity } from '../../decide/health/connectivity.ts';
-import { isUnmeasured } from '../../decide/target/low-space.ts';
+import { isUnmeasured } from '../../decide/placement/low-space.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { conditionOf, type Condition } from '../../model/conditions.ts';
 import type { Need } from '../../model/state/need.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import * as z from 'zod';
-import { unverifiedKeys } from '../../../lib/decide/target/unverified-keys.ts';
+import { unverifiedKeys } from '../../../lib/decide/placement/unverified-keys.ts';
 import { keyRule } from '../../../lib/model/cluster/config-keys.ts';
 import type { GuestKind } from '../../../lib/model/cluster/guest-kind.ts';
 import { jobKeyEffect } from '../../../lib/model/cluster/job-keys.ts';

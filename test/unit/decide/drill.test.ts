@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { restoreTarget, UNKNOWN_PRIVILEGES } from '../../../lib/decide/target/guest-issues.ts';
+import { restoreTarget, UNKNOWN_PRIVILEGES } from '../../../lib/decide/placement/guest-issues.ts';
 import { dueForDrill, type DrillDueInput } from '../../../lib/features/drill/decide/due.ts';
 import { toIsolatedCheck } from '../../../lib/features/drill/decide/isolated-checks.ts';
 import { testCopyOf } from '../../../lib/features/drill/decide/test-copy.ts';

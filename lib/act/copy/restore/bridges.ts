@@ -1,6 +1,6 @@
 /** Connects a copy to the bridges of its node, and reads that back. */
 
-import type { BridgePlan } from '../../../decide/target/bridges.ts';
+import type { BridgePlan } from '../../../decide/placement/bridges.ts';
 import { guestLabel, type GuestRef } from '../../../model/cluster/guest-kind.ts';
 import { bridgeOf, withBridges, type Nets } from '../../../model/cluster/nets.ts';
 import type { PveApi } from '../../../pve/api.ts';

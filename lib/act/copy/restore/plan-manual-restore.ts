@@ -5,9 +5,13 @@ import { newestOnboot } from '../../../decide/backups/onboot.ts';
 import { parseTarget } from '../../../decide/copies/clusters-and-vmids.ts';
 import type { Copies } from '../../../decide/copies/find-copies.ts';
 import { nextEpoch, vmidInOtherCluster, vmidsOutside } from '../../../decide/copies/next-copy.ts';
+import { placeManualRestore, type ManualPlacement } from '../../../decide/placement/manual-restore.ts';
+import {
+  rootDigests,
+  rootSettingIssues,
+  savedRootSettings,
+} from '../../../decide/placement/root-settings.ts';
 import { refusalBeforeRestore } from '../../../decide/proof/before-restore.ts';
-import { placeManualRestore, type ManualPlacement } from '../../../decide/target/manual-restore.ts';
-import { rootDigests, rootSettingIssues, savedRootSettings } from '../../../decide/target/root-settings.ts';
 import { guestLabel, storedKind } from '../../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../../model/cluster/node-online.ts';

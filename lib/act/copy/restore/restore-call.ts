@@ -1,10 +1,10 @@
 /** Builds the restore call, after a final check of what would be lost. */
 
-import { diskLayout, wantedStorages } from '../../../decide/target/disk-layout.ts';
-import { restoredVolumes } from '../../../decide/target/disk-space.ts';
-import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
-import { restoresAsRoot } from '../../../decide/target/host-settings.ts';
-import { explicitMounts, storageForDisk } from '../../../decide/target/mounts.ts';
+import { diskLayout, wantedStorages } from '../../../decide/placement/disk-layout.ts';
+import { restoredVolumes } from '../../../decide/placement/disk-space.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/placement/guest-issues.ts';
+import { restoresAsRoot } from '../../../decide/placement/host-settings.ts';
+import { explicitMounts, storageForDisk } from '../../../decide/placement/mounts.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { replacementOf } from '../../../model/cluster/resource-mappings.ts';
 import { pathsWith } from '../../../model/cluster/roles.ts';

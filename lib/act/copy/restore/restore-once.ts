@@ -2,9 +2,9 @@
 
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { isHalfRestored } from '../../../decide/copies/half-restored.ts';
-import { originOf, planBridges } from '../../../decide/target/bridges.ts';
-import { leftOutOf, wantedSettings } from '../../../decide/target/left-out.ts';
-import { dataNotInBackup, excludedFromBackup } from '../../../decide/target/omissions.ts';
+import { originOf, planBridges } from '../../../decide/placement/bridges.ts';
+import { leftOutOf, wantedSettings } from '../../../decide/placement/left-out.ts';
+import { dataNotInBackup, excludedFromBackup } from '../../../decide/placement/omissions.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';

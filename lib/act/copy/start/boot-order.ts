@@ -1,6 +1,6 @@
 /** Starts guests, after a boot or a failover, in the order in which their node would have started them (`startup`). */
 
-import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../../../decide/target/boot-order.ts';
+import { BOOT_ORDER_WAIT_MAX_MS, startsBefore } from '../../../decide/placement/boot-order.ts';
 import { isTask } from '../../../model/cluster/guest-kind.ts';
 import { plannedSource } from '../../../model/copies/copy-source.ts';
 import type { FailoverAction } from '../../../model/decision.ts';

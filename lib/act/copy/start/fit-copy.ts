@@ -3,9 +3,9 @@
  * runs without, puts back what earlier copies left out, and records what it lacks.
  */
 
-import { configEdit, type ConfigEdit } from '../../../decide/target/config-edit.ts';
-import { fitSettings, hasShell, type Fit, type FitPlace } from '../../../decide/target/fit.ts';
-import { hasSetting, leftOutOf, recordKey } from '../../../decide/target/left-out.ts';
+import { configEdit, type ConfigEdit } from '../../../decide/placement/config-edit.ts';
+import { fitSettings, hasShell, type Fit, type FitPlace } from '../../../decide/placement/fit.ts';
+import { hasSetting, leftOutOf, recordKey } from '../../../decide/placement/left-out.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { HostSetting } from '../../../model/cluster/host-settings.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';

@@ -1,6 +1,6 @@
 /** Lists what a prediction relies on and could not be checked. These entries never change an exit code. Pure. */
 
-import { unverifiedKeys } from '../../../decide/target/unverified-keys.ts';
+import { unverifiedKeys } from '../../../decide/placement/unverified-keys.ts';
 import type { DoctorContext } from './context.ts';
 import type { DoctorFinding } from './facts.ts';
 import { configsOf } from './guests/restores.ts';

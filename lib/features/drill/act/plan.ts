@@ -3,10 +3,10 @@
 import type { ActContext } from '../../../act/operation/context.ts';
 import { knownMacs } from '../../../decide/backups/identity.ts';
 import { parseTarget, volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import type { Fit } from '../../../decide/placement/fit.ts';
+import { UNKNOWN_PRIVILEGES } from '../../../decide/placement/guest-issues.ts';
+import { fitInView, lossLabels } from '../../../decide/placement/left-out.ts';
 import { usableStandbys } from '../../../decide/standby/choose.ts';
-import type { Fit } from '../../../decide/target/fit.ts';
-import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
-import { fitInView, lossLabels } from '../../../decide/target/left-out.ts';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import { withLinksDown } from '../../../model/cluster/nets.ts';
 import { isHostUsbDevice, isUsbKey } from '../../../model/cluster/resource-mappings.ts';

@@ -14,12 +14,12 @@ import {
 import { observeGuestFresh } from '../../../act/operation/observe-fresh.ts';
 import { busyGuests, reservationsOfOthers, refuseBusy } from '../../../act/operation/running.ts';
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
-import { originOf, planBridges } from '../../../decide/target/bridges.ts';
-import type { RestoreIssue } from '../../../decide/target/issue.ts';
-import type { PlacementInput } from '../../../decide/target/placement-input.ts';
-import { choosePlacement } from '../../../decide/target/placement.ts';
-import { whyRestoreWaits } from '../../../decide/target/restore-slots.ts';
-import { rootSettingIssues, savedRootSettings } from '../../../decide/target/root-settings.ts';
+import { originOf, planBridges } from '../../../decide/placement/bridges.ts';
+import type { RestoreIssue } from '../../../decide/placement/issue.ts';
+import type { PlacementInput } from '../../../decide/placement/placement-input.ts';
+import { choosePlacement } from '../../../decide/placement/placement.ts';
+import { whyRestoreWaits } from '../../../decide/placement/restore-slots.ts';
+import { rootSettingIssues, savedRootSettings } from '../../../decide/placement/root-settings.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';

@@ -7,7 +7,7 @@ import {
   GRANT_SYS_MODIFY,
   type RestoreIssue,
   type RestorePrivileges,
-} from '../../../decide/target/issue.ts';
+} from '../../../decide/placement/issue.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { configText } from '../../../util/text.ts';

@@ -3,14 +3,14 @@
  * data or hardware, and which the copy omits. Pure.
  */
 
-import { freeSpaceReserve, type RestoreContent } from '../../../decide/target/disk-space.ts';
-import { guestIssues } from '../../../decide/target/guest-issues.ts';
-import type { RestoreIssue, RestorePrivileges } from '../../../decide/target/issue.ts';
-import { storageForDisk } from '../../../decide/target/mounts.ts';
-import { backupOmissions } from '../../../decide/target/omissions.ts';
-import type { PlacementInput } from '../../../decide/target/placement-input.ts';
-import { diskKey } from '../../../decide/target/reservations.ts';
-import { layoutOn, restoreContentOf, resourceDemandOf } from '../../../decide/target/resource-demand.ts';
+import { freeSpaceReserve, type RestoreContent } from '../../../decide/placement/disk-space.ts';
+import { guestIssues } from '../../../decide/placement/guest-issues.ts';
+import type { RestoreIssue, RestorePrivileges } from '../../../decide/placement/issue.ts';
+import { storageForDisk } from '../../../decide/placement/mounts.ts';
+import { backupOmissions } from '../../../decide/placement/omissions.ts';
+import type { PlacementInput } from '../../../decide/placement/placement-input.ts';
+import { diskKey } from '../../../decide/placement/reservations.ts';
+import { layoutOn, restoreContentOf, resourceDemandOf } from '../../../decide/placement/resource-demand.ts';
 import type { ArchivedConfig, Mount } from '../../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { isPbsSnapshot } from '../../../model/cluster/volid.ts';

@@ -1,7 +1,7 @@
 /** Takes from a test copy what the inventory lets a copy run without, so that any node can test it. Pure. */
 
-import { isDispensable } from '../../../decide/target/fit.ts';
-import { hostSettings, needsRootRestore } from '../../../decide/target/host-settings.ts';
+import { isDispensable } from '../../../decide/placement/fit.ts';
+import { hostSettings, needsRootRestore } from '../../../decide/placement/host-settings.ts';
 import { keyRule } from '../../../model/cluster/config-keys.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import type { HostSetting } from '../../../model/cluster/host-settings.ts';

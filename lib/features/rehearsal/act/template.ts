@@ -8,7 +8,7 @@ import type { ActContext } from '../../../act/operation/context.ts';
 import { usableBackup } from '../../../act/operation/current-copy.ts';
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../../decide/copies/find-copies.ts';
-import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
+import { UNKNOWN_PRIVILEGES } from '../../../decide/placement/guest-issues.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../pve/api.ts';

@@ -1,7 +1,7 @@
 /** Finds what keeps a guest from running whole on another node, and can be settled in the inventory. Pure. */
 
-import { hostSettings, needsRootRestore } from '../../../decide/target/host-settings.ts';
-import { backupOmissions } from '../../../decide/target/omissions.ts';
+import { hostSettings, needsRootRestore } from '../../../decide/placement/host-settings.ts';
+import { backupOmissions } from '../../../decide/placement/omissions.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import type { HostPaths, HostSetting } from '../../../model/cluster/host-settings.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';

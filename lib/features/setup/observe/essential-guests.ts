@@ -1,6 +1,6 @@
 /** Finds the guests without which a home has no network: its router and its name servers. */
 
-import { networkRoleOf } from '../../../decide/target/recovery-order.ts';
+import { networkRoleOf } from '../../../decide/placement/recovery-order.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import type { PveReads } from '../../../pve/api.ts';

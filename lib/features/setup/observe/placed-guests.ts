@@ -1,7 +1,7 @@
 /** Reads the configs of protected guests, and what their nodes and targets have of the things that they use. */
 
 import pLimit from 'p-limit';
-import { hostSettings } from '../../../decide/target/host-settings.ts';
+import { hostSettings } from '../../../decide/placement/host-settings.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { Inventory, ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';

@@ -1,7 +1,7 @@
 /** Finds what a token needs to restore the guests that have disks or CD-ROM images on several storages. Read-only. */
 
 import pLimit from 'p-limit';
-import { storagesOfDisks } from '../../../decide/target/disk-layout.ts';
+import { storagesOfDisks } from '../../../decide/placement/disk-layout.ts';
 import type { OptionalRoles } from '../../../model/cluster/roles.ts';
 import { storageOf } from '../../../model/cluster/volid.ts';
 import type { PveReads } from '../../../pve/api.ts';

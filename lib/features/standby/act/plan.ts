@@ -3,9 +3,9 @@
 import type { ActContext } from '../../../act/operation/context.ts';
 import { unreadBackupText, unreadNewestBackup } from '../../../decide/backups/unread.ts';
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
+import { UNKNOWN_PRIVILEGES } from '../../../decide/placement/guest-issues.ts';
 import { standbyModification } from '../../../decide/standby/modified.ts';
 import { refreshBytes } from '../../../decide/standby/write-limit.ts';
-import { UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
 import { diskUsedBy } from '../../../model/cluster/guest-lookup.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import { standbyVmid, type Standby } from '../../../model/copies/standby.ts';

@@ -1,10 +1,10 @@
 /** Decides how a standby is restored, or why a guest gets none. Pure. */
 
-import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/target/guest-issues.ts';
-import { keysDroppedByToken } from '../../../decide/target/host-settings.ts';
-import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/target/issue.ts';
-import type { PlacementInput } from '../../../decide/target/placement-input.ts';
-import { choosePlacement } from '../../../decide/target/placement.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../decide/placement/guest-issues.ts';
+import { keysDroppedByToken } from '../../../decide/placement/host-settings.ts';
+import { blockingIssue, type RestoreIssue, type RestorePrivileges } from '../../../decide/placement/issue.ts';
+import type { PlacementInput } from '../../../decide/placement/placement-input.ts';
+import { choosePlacement } from '../../../decide/placement/placement.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { standbyVmid } from '../../../model/copies/standby.ts';
 import type { ProtectedGuest, Target } from '../../../model/inventory/inventory.ts';

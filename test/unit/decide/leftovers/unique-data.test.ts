@@ -7,7 +7,7 @@ import {
   whyUnstartedIsKept,
   type UniqueDataInput,
 } from '../../../../lib/decide/leftovers/unique-data.ts';
-import { dataNotInBackup } from '../../../../lib/decide/target/omissions.ts';
+import { dataNotInBackup } from '../../../../lib/decide/placement/omissions.ts';
 import type { ArchivedConfig } from '../../../../lib/model/cluster/guest-config.ts';
 import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
 import { composeDescription } from '../../../../lib/model/copies/lineage.ts';

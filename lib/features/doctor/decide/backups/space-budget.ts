@@ -12,7 +12,7 @@ import { freeBytes, sharesSpace, type NodeStorage } from '../../../../decide/bac
 import { isCopiedOrOwn } from '../../../../decide/backups/notes.ts';
 import { backupMode } from '../../../../decide/backups/vzdump-mode.ts';
 import { guestForTarget, mayHaveVmid } from '../../../../decide/copies/clusters-and-vmids.ts';
-import { freeSpaceReserve, isOnZfs } from '../../../../decide/target/disk-space.ts';
+import { freeSpaceReserve, isOnZfs } from '../../../../decide/placement/disk-space.ts';
 import type { Mount } from '../../../../model/cluster/guest-config.ts';
 import type { GuestView } from '../../../../model/cluster/observation.ts';
 import type { BackupJob, BackupView, StorageView } from '../../../../model/cluster/storage.ts';

@@ -138,7 +138,7 @@ function checkCondition(
         'correct the vmid in the inventory',
       ),
     );
-  // Restoring a hibernated virtual machine is blocked (target/vm-issues.ts), and unlocking or starting it doesn't help.
+  // Restoring a hibernated virtual machine is blocked (vm-issues.ts), and unlocking or starting it doesn't help.
   const isHibernated = detail.lock === 'suspended';
   if (detail.lock !== null && !isHibernated && isProtected) found.push(lockFinding(cluster, detail, about));
   const task = knownTask(detail);

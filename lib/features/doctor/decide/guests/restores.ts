@@ -1,16 +1,16 @@
 /** Finds problems that would make each guest's restore fail, on each of its target nodes. Pure. */
 
 import { guestForCluster } from '../../../../decide/copies/clusters-and-vmids.ts';
-import { bridgeIssues, originOf, planBridges } from '../../../../decide/target/bridges.ts';
-import { compressedVolumeIssues } from '../../../../decide/target/compressed-volumes.ts';
-import { diskLayout, formerDisks } from '../../../../decide/target/disk-layout.ts';
-import { requiredDiskBytes } from '../../../../decide/target/disk-space.ts';
-import { guestIssues, restoreTarget } from '../../../../decide/target/guest-issues.ts';
-import { type ResourceNeeds, type RestoreIssue, lossIssue } from '../../../../decide/target/issue.ts';
-import { fitInView, leftOutOf, leftOutNotes, wantedSettings } from '../../../../decide/target/left-out.ts';
-import { targetIssues } from '../../../../decide/target/node-issues.ts';
-import { excludedFromBackup } from '../../../../decide/target/omissions.ts';
-import { rootSettingIssues, savedRootSettings } from '../../../../decide/target/root-settings.ts';
+import { bridgeIssues, originOf, planBridges } from '../../../../decide/placement/bridges.ts';
+import { compressedVolumeIssues } from '../../../../decide/placement/compressed-volumes.ts';
+import { diskLayout, formerDisks } from '../../../../decide/placement/disk-layout.ts';
+import { requiredDiskBytes } from '../../../../decide/placement/disk-space.ts';
+import { guestIssues, restoreTarget } from '../../../../decide/placement/guest-issues.ts';
+import { type ResourceNeeds, type RestoreIssue, lossIssue } from '../../../../decide/placement/issue.ts';
+import { fitInView, leftOutOf, leftOutNotes, wantedSettings } from '../../../../decide/placement/left-out.ts';
+import { targetIssues } from '../../../../decide/placement/node-issues.ts';
+import { excludedFromBackup } from '../../../../decide/placement/omissions.ts';
+import { rootSettingIssues, savedRootSettings } from '../../../../decide/placement/root-settings.ts';
 import type { ArchivedConfig } from '../../../../model/cluster/guest-config.ts';
 import { storedKind, type GuestRef } from '../../../../model/cluster/guest-kind.ts';
 import { diskUsedBy, memoryUsedBy } from '../../../../model/cluster/guest-lookup.ts';

@@ -5,7 +5,7 @@ import { nodeStoragesOf } from '../../../../decide/backups/keepers.ts';
 import { isHostDown } from '../../../../decide/backups/storages.ts';
 import { targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
 import { nextEpoch, nextVmid, freeVmidCount } from '../../../../decide/copies/next-copy.ts';
-import { lowStorages } from '../../../../decide/target/low-space.ts';
+import { lowStorages } from '../../../../decide/placement/low-space.ts';
 import type { ClusterView } from '../../../../model/cluster/observation.ts';
 import type { StorageView } from '../../../../model/cluster/storage.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';

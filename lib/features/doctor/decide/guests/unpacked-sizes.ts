@@ -1,7 +1,10 @@
 /** Lists the containers on ZFS whose data may not fit into their disks on another storage type. Pure. */
 
-import { compressedVolumeIssues, decompressedVolumes } from '../../../../decide/target/compressed-volumes.ts';
-import { diskLayout } from '../../../../decide/target/disk-layout.ts';
+import {
+  compressedVolumeIssues,
+  decompressedVolumes,
+} from '../../../../decide/placement/compressed-volumes.ts';
+import { diskLayout } from '../../../../decide/placement/disk-layout.ts';
 import { isPbsSnapshot } from '../../../../model/cluster/volid.ts';
 import { listed } from '../../../../util/text.ts';
 import type { DoctorContext } from '../context.ts';

@@ -3,7 +3,7 @@
  * may compress their data less than the archive does. Pure.
  */
 
-import { freeSpaceReserve, isCompressing } from '../../../../decide/target/disk-space.ts';
+import { freeSpaceReserve, isCompressing } from '../../../../decide/placement/disk-space.ts';
 import { diskUsedBy } from '../../../../model/cluster/guest-lookup.ts';
 import { isPbsSnapshot } from '../../../../model/cluster/volid.ts';
 import { groupBy, sum } from '../../../../util/lists.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decide } from '../../../../lib/decide/decide.ts';
-import { guestIssues, restoreTarget } from '../../../../lib/decide/target/guest-issues.ts';
-import type { RestoreTarget } from '../../../../lib/decide/target/issue.ts';
-import { explicitMounts } from '../../../../lib/decide/target/mounts.ts';
-import { targetIssues } from '../../../../lib/decide/target/node-issues.ts';
+import { guestIssues, restoreTarget } from '../../../../lib/decide/placement/guest-issues.ts';
+import type { RestoreTarget } from '../../../../lib/decide/placement/issue.ts';
+import { explicitMounts } from '../../../../lib/decide/placement/mounts.ts';
+import { targetIssues } from '../../../../lib/decide/placement/node-issues.ts';
 import type { ArchivedConfig, Bridge, Mount } from '../../../../lib/model/cluster/guest-config.ts';
 import type { StorageView } from '../../../../lib/model/cluster/storage.ts';
 import type { ProtectedGuest } from '../../../../lib/model/inventory/inventory.ts';

@@ -8,7 +8,7 @@ import {
   rootSettingIssues,
   savedRootSettings,
   type Trust,
-} from '../../../../lib/decide/target/root-settings.ts';
+} from '../../../../lib/decide/placement/root-settings.ts';
 import { configOf, containerOf } from '../../../support/decide/parts.ts';
 
 const guest = containerOf({ failover: { restoreVia: 'shell' } });

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../../lib/decide/target/guest-issues.ts';
-import { hostSettings, settingLabel } from '../../../../lib/decide/target/host-settings.ts';
-import { unknownRootSettings } from '../../../../lib/decide/target/root-settings.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../../lib/decide/placement/guest-issues.ts';
+import { hostSettings, settingLabel } from '../../../../lib/decide/placement/host-settings.ts';
+import { unknownRootSettings } from '../../../../lib/decide/placement/root-settings.ts';
 import { hazardsOf } from '../../../../lib/features/drill/decide/hazards.ts';
 import { keyPrefixes } from '../../../../lib/model/cluster/config-keys.ts';
 import { configFacts, configFromText } from '../../../../lib/pve/replies/parse.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { PlacementInput } from '../../../../lib/decide/target/placement-input.ts';
-import { choosePlacement, type Placement } from '../../../../lib/decide/target/placement.ts';
-import { existingReservations } from '../../../../lib/decide/target/reservations.ts';
-import { resourceDemandOf } from '../../../../lib/decide/target/resource-demand.ts';
+import type { PlacementInput } from '../../../../lib/decide/placement/placement-input.ts';
+import { choosePlacement, type Placement } from '../../../../lib/decide/placement/placement.ts';
+import { existingReservations } from '../../../../lib/decide/placement/reservations.ts';
+import { resourceDemandOf } from '../../../../lib/decide/placement/resource-demand.ts';
 import { capacityProblem } from '../../../../lib/features/drill/decide/test-copy.ts';
 import type { ArchivedConfig } from '../../../../lib/model/cluster/guest-config.ts';
 import { withReadings, withViews } from '../../../../lib/model/cluster/reading.ts';

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { PlacementInput } from '../../../../lib/decide/target/placement-input.ts';
-import { choosePlacement } from '../../../../lib/decide/target/placement.ts';
+import type { PlacementInput } from '../../../../lib/decide/placement/placement-input.ts';
+import { choosePlacement } from '../../../../lib/decide/placement/placement.ts';
 import type { Decision } from '../../../../lib/model/decision.ts';
 import { fc } from '../../../seeded.ts';
 import { backupOf, configOf, GIB, copyOf } from '../../../support/decide/parts.ts';

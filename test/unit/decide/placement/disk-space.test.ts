@@ -7,7 +7,7 @@ import {
   freeSpaceReserve,
   abortThreshold,
   type RestoreContent,
-} from '../../../../lib/decide/target/disk-space.ts';
+} from '../../../../lib/decide/placement/disk-space.ts';
 import type { StorageView } from '../../../../lib/model/cluster/storage.ts';
 import { configFacts, configFromText } from '../../../../lib/pve/replies/parse.ts';
 

@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { existingReservations } from '../../../../lib/decide/target/reservations.ts';
+import { existingReservations } from '../../../../lib/decide/placement/reservations.ts';
 import {
   whyFailoverWaits,
   preparesAhead,
   whyRestoreWaits,
   pendingCopyOf,
-} from '../../../../lib/decide/target/restore-slots.ts';
+} from '../../../../lib/decide/placement/restore-slots.ts';
 import type { PendingCopy } from '../../../../lib/model/copies/pending-copy.ts';
 import { GIB, HOUR, MINUTE, NOW } from '../../../support/decide/parts.ts';
 import { dueWorld, world, type World } from '../../../support/decide/world.ts';

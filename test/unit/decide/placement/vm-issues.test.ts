@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../../lib/decide/target/guest-issues.ts';
-import { vmLimitations } from '../../../../lib/decide/target/vm-issues.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../../lib/decide/placement/guest-issues.ts';
+import { vmLimitations } from '../../../../lib/decide/placement/vm-issues.ts';
 import { hazardsOf } from '../../../../lib/features/drill/decide/hazards.ts';
 import { vmFacts } from '../../../../lib/pve/replies/parse-vm.ts';
 import { configFromText } from '../../../../lib/pve/replies/parse.ts';

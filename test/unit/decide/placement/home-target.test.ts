@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { homeTarget, type HomeTarget } from '../../../../lib/decide/target/home-target.ts';
-import type { PlacementInput } from '../../../../lib/decide/target/placement-input.ts';
-import { choosePlacement } from '../../../../lib/decide/target/placement.ts';
+import { homeTarget, type HomeTarget } from '../../../../lib/decide/placement/home-target.ts';
+import type { PlacementInput } from '../../../../lib/decide/placement/placement-input.ts';
+import { choosePlacement } from '../../../../lib/decide/placement/placement.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
 import type { State } from '../../../../lib/model/state/state.ts';
 import {

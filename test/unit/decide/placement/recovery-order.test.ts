@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sortForRecovery, type Waiting } from '../../../../lib/decide/target/recovery-order.ts';
+import { sortForRecovery, type Waiting } from '../../../../lib/decide/placement/recovery-order.ts';
 import type { ProbeSpec } from '../../../../lib/model/inventory/probe.ts';
 import { containerOf, type ContainerPatch } from '../../../support/decide/parts.ts';
 import { World } from '../../../support/decide/world.ts';

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hardwareIssues } from '../../../../lib/decide/target/hardware.ts';
-import type { RestoreTarget } from '../../../../lib/decide/target/issue.ts';
+import { hardwareIssues } from '../../../../lib/decide/placement/hardware.ts';
+import type { RestoreTarget } from '../../../../lib/decide/placement/issue.ts';
 import { vmFacts } from '../../../../lib/pve/replies/parse-vm.ts';
 
 /** Machine types of 9.2 and of 8.2, which doesn't know `+pve1`. */

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hookscriptIssues, snippetIssues } from '../../../../lib/decide/target/device-issues.ts';
-import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../../lib/decide/target/guest-issues.ts';
-import { vmMemoryIssues } from '../../../../lib/decide/target/hardware.ts';
-import type { RestoreIssue, RestoreTarget } from '../../../../lib/decide/target/issue.ts';
-import { uplinkIssues } from '../../../../lib/decide/target/net-issues.ts';
+import { hookscriptIssues, snippetIssues } from '../../../../lib/decide/placement/device-issues.ts';
+import { guestIssues, UNKNOWN_PRIVILEGES } from '../../../../lib/decide/placement/guest-issues.ts';
+import { vmMemoryIssues } from '../../../../lib/decide/placement/hardware.ts';
+import type { RestoreIssue, RestoreTarget } from '../../../../lib/decide/placement/issue.ts';
+import { uplinkIssues } from '../../../../lib/decide/placement/net-issues.ts';
 import type { ArchivedConfig, Bridge } from '../../../../lib/model/cluster/guest-config.ts';
 import { configFacts, configFromText } from '../../../../lib/pve/replies/parse.ts';
 import { containerOf } from '../../../support/decide/parts.ts';
