@@ -4,10 +4,9 @@
  */
 
 import { MINUTE_MS } from '../../lib/util/units.ts';
-import { playOn } from '../faults/staged.ts';
 import { withBlocks } from '../support/harness/inventory.ts';
 import { Stage } from '../support/harness/stage.ts';
-import { carryOut } from '../support/harness/steps.ts';
+import { carryOut, playOn } from '../support/harness/steps.ts';
 import { WorldFile } from '../support/harness/world.ts';
 import { ONLY, SHOW } from '../support/switches.ts';
 import { FAULT_ROWS, type Actions, type FaultRow } from './fault-rows.ts';

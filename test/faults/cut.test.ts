@@ -17,10 +17,11 @@ import type { LabRequest } from '../../lib/lab/types.ts';
 import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { here } from '../support/harness/programs.ts';
 import { Stage } from '../support/harness/stage.ts';
+import { playOn } from '../support/harness/steps.ts';
 import { inWorker, serve, Workers } from '../support/harness/workers.ts';
 import { TOKEN, WorldFile } from '../support/harness/world.ts';
 import { SOAK } from '../support/switches.ts';
-import { assertWell, playOn } from './staged.ts';
+import { assertWell } from './staged.ts';
 
 const FOLDER = join('test', 'faults', 'cut');
 

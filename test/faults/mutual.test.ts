@@ -10,12 +10,12 @@ import * as z from 'zod';
 import { numbers } from '../numbers.ts';
 import { count } from '../support/contract/count.ts';
 import { Stage } from '../support/harness/stage.ts';
+import { playOn } from '../support/harness/steps.ts';
 import { inWorker, serve, Workers } from '../support/harness/workers.ts';
 import { ONLY, RUNS, SEED, SOAK } from '../support/switches.ts';
 import { draw } from './draw.ts';
 import { playMutual } from './random/play-mutual.ts';
 import { mutualWorldOf } from './random/standalone-worlds.ts';
-import { playOn } from './staged.ts';
 
 const POLL = ['cron on pve1 pve2', 'join'];
 const MOVED = ['on pve1: run failover web --planned --yes', ...POLL];

@@ -11,9 +11,9 @@ import { MINUTE_MS } from '../../../lib/util/units.ts';
 import { numbers } from '../../numbers.ts';
 import { withBlocks } from '../../support/harness/inventory.ts';
 import { Stage } from '../../support/harness/stage.ts';
+import { playOn } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
 import { RUNS, SEED, SHOW } from '../../support/switches.ts';
-import { playOn } from '../staged.ts';
 
 const SAMPLE = [1, 2, 4, 5, 6, 7, 8, 9, 10, 288148103];
 const DAY = 1440;

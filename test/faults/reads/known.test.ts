@@ -4,7 +4,8 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
-import { play, type Step } from '../../support/reads/play.ts';
+import type { Step } from '../../support/harness/steps.ts';
+import { play } from '../../support/reads/play.ts';
 import { SOAK } from '../../support/switches.ts';
 
 /** CI plays the first kind. The sample of the sweep has all. */

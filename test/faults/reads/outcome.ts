@@ -4,7 +4,8 @@ import * as z from 'zod';
 import { LabUnreachable, type LabResponse } from '../../../lib/lab/types.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { PLUGS } from '../../support/harness/staged-lab.ts';
-import { playStep, stageOf } from '../../support/reads/play.ts';
+import { perform } from '../../support/harness/steps.ts';
+import { stageOf } from '../../support/reads/play.ts';
 import type { Story } from './stories.ts';
 
 const FAILURES = ['500', '595', 'timeout'] as const;
@@ -158,7 +159,7 @@ async function stillDown(
     wanted.filter((name) => !stage.labs.running().some(({ hostname }) => hostname === name));
   const polls = (story.after ?? ['cron 2']).filter((step) => /^(cron|join)/.test(step));
   const untilUp = async (steps: readonly string[]): Promise<void> => {
-    for (const step of steps) if (down().length > 0 || step === 'join') await playStep(stage, step);
+    for (const step of steps) if (down().length > 0 || step === 'join') await perform(stage, step);
   };
   await untilUp([...polls, ...polls, ...polls]);
   const calls = stage.labs.calls.slice(earlierCalls);
@@ -218,7 +219,7 @@ export async function outcomeOf(
   const playAll = async (steps: readonly string[]): Promise<void> => {
     for (const step of steps)
       if (fault !== null && lacksButton(stage, step)) skipped.push(step);
-      else await playStep(stage, step);
+      else await perform(stage, step);
   };
   try {
     for (const part of [story.before, story.steps, story.after ?? ['cron 2']]) {
@@ -229,7 +230,7 @@ export async function outcomeOf(
     }
     if (skipped.length > 0) await playAll(story.again ?? []);
     down = await stillDown(stage, story, wanted, { earlierCalls: made[0] ?? 0, output });
-    for (const name of skipped.length > 0 ? wanted : []) await playStep(stage, `expect answers ${name}`);
+    for (const name of skipped.length > 0 ? wanted : []) await perform(stage, `expect answers ${name}`);
   } catch (error) {
     violation = String(error).replaceAll(/\s+/g, ' ').slice(0, 300);
   }

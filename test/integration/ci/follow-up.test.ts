@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { EXIT } from '../../../lib/util/errors.ts';
 import { pollUntilDecided } from '../../../scripts/ci/check-and-failover.ts';
+import { AUTOMATIC, playHome, type Home } from '../../support/harness/one-guest.ts';
 import { plain, type Start } from '../../support/harness/programs.ts';
-import { AUTOMATIC, playHome, type Home } from '../stories/one-guest.ts';
 
 interface Case {
   readonly home: Home;

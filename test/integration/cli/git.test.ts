@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { isStateEntry } from '../../../lib/state/directory/git-ignore.ts';
 import { inProcess } from '../../support/e2e/in-process.ts';
 import { told, type Ends } from '../../support/e2e/stage.ts';
-import { AUTOMATIC, playHome } from '../stories/one-guest.ts';
+import { AUTOMATIC, playHome } from '../../support/harness/one-guest.ts';
 import { cluster, follow, git, repository, write, type Files } from '../sync/repository.ts';
 
 function homelab(t: Ends, files: Files = {}) {

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
+import { AUTOMATIC, playHome, type StoryStep } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { draftOperation } from '../../support/state/fixtures.ts';
-import { AUTOMATIC, playHome, type StoryStep } from '../stories/one-guest.ts';
 
 const INVENTORY = '--inventory ~/repo/inventory';
 const CRON = `check-and-failover ${INVENTORY}`;

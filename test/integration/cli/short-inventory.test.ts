@@ -5,10 +5,10 @@ import { test } from 'node:test';
 import * as z from 'zod';
 import type { Io } from '../../../lib/cli/terminal/io.ts';
 import { withBlocks } from '../../support/harness/inventory.ts';
+import { playSteps, type StoryStep } from '../../support/harness/one-guest.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
-import { playSteps, type StoryStep } from '../stories/one-guest.ts';
 
 const INVENTORY = `cluster: home
 api: $three-nodes

@@ -14,10 +14,10 @@ import { parse } from 'yaml';
 import * as z from 'zod';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { wrapLines } from '../../../lib/tell/formats/wrap.ts';
-import { playOn } from '../../faults/staged.ts';
 import { inProcess } from '../../support/e2e/in-process.ts';
 import { plain, type Start } from '../../support/harness/programs.ts';
 import { Stage } from '../../support/harness/stage.ts';
+import { playOn } from '../../support/harness/steps.ts';
 import { TOKEN, WorldFile } from '../../support/harness/world.ts';
 import { assertCurrent, trimmed } from './transcripts.ts';
 

@@ -8,9 +8,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import * as z from 'zod';
 import { toJson } from '../../../lib/tell/formats/json.ts';
+import { AUTOMATIC, KINDS, playHome, type StoryStep } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { RECORD } from '../../support/switches.ts';
-import { AUTOMATIC, KINDS, playHome, type StoryStep } from '../stories/one-guest.ts';
 import { RESULTS, SingleDecision } from './step-results.ts';
 
 const FILE = 'docs/reference/json.md';

@@ -2,9 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { playOn } from '../../faults/staged.ts';
 import { assertRecovers } from '../../support/harness/recovery.ts';
 import { Stage } from '../../support/harness/stage.ts';
+import { playOn } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
 
 const WORLD = {

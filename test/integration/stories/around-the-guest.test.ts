@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openState } from '../../../lib/state/store.ts';
-import { AUTOMATIC, playHome } from './one-guest.ts';
+import { AUTOMATIC, playHome } from '../../support/harness/one-guest.ts';
 
 const POWER_CUT = ['kill pve1', 'kill pve2', 'kill pve3', 'wait 30m', 'revive pve2', 'revive pve3'];
 

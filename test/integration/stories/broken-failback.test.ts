@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Storages } from '../../../lib/lab/storage/storage.ts';
 import { TaskFailure } from '../../../lib/lab/tasks.ts';
+import { AUTOMATIC, playHome } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
-import { AUTOMATIC, playHome } from './one-guest.ts';
 
 const AWAY = ['cron 2', 'run failover web --planned --to pve2 --yes', 'cron 2'];
 const onAll = (verb: string): string[] => ['pve1', 'pve2', 'pve3'].map((node) => `${verb} ${node}`);

@@ -1,7 +1,7 @@
 /** Tests flags, prompts and the service's log against a simulated cluster. */
 
 import { test } from 'node:test';
-import { AUTOMATIC, KINDS, playHome } from './one-guest.ts';
+import { AUTOMATIC, KINDS, playHome } from '../../support/harness/one-guest.ts';
 
 const DB = "vmid: 102, nodes: [pve2], checks: [tcp: '10.0.0.102:5432']";
 

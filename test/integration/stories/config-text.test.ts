@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { KINDS, playHome, type StoryStep } from './one-guest.ts';
+import { KINDS, playHome, type StoryStep } from '../../support/harness/one-guest.ts';
 
 const M = 'x)→`marker`(';
 

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withBlocks } from '../../support/harness/inventory.ts';
+import { playSteps, type StoryStep } from '../../support/harness/one-guest.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { WorldFile } from '../../support/harness/world.ts';
-import { playSteps, type StoryStep } from './one-guest.ts';
 
 interface Outage {
   readonly auto?: true;

@@ -1,7 +1,7 @@
 /** The content types, vmid range and token policy of Proxmox VE 9.3. */
 
 import { test } from 'node:test';
-import { KINDS, playHome, type StoryStep } from './one-guest.ts';
+import { KINDS, playHome, type StoryStep } from '../../support/harness/one-guest.ts';
 
 const version = '9.3.1';
 const NAS = { id: 'nas', content: ['backup'], shared: true };

@@ -1,7 +1,7 @@
 /** Tests `drift --originals`, the gate for tools that know a guest by its vmid. */
 
 import { test } from 'node:test';
-import { playHome } from './one-guest.ts';
+import { playHome } from '../../support/harness/one-guest.ts';
 
 const gate = (code: number): string[] => ['run check', 'run drift --originals', `expect exit ${code}`];
 

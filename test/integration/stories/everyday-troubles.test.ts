@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
+import { AUTOMATIC, KINDS, playHome } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
-import { AUTOMATIC, KINDS, playHome } from './one-guest.ts';
 
 const STOPS = String.raw`calls of /101.status.(stop|shutdown)/`;
 const RESTORES = String.raw`calls of /^POST .nodes.pve\d.(lxc|qemu) /`;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { playHome } from './one-guest.ts';
+import { playHome } from '../../support/harness/one-guest.ts';
 
 const HOME = {
   world: { containers: [{ vmid: 102, name: 'db', node: 'pve1', serves: ['tcp 10.0.0.102:5432'] }] },

@@ -7,9 +7,9 @@ import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { DAY_MS } from '../../../lib/util/units.ts';
 import { password } from '../../secrets.ts';
+import { playSteps, type StoryStep } from '../../support/harness/one-guest.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { WorldFile } from '../../support/harness/world.ts';
-import { playSteps, type StoryStep } from './one-guest.ts';
 
 const WORLD = WorldFile.parse({
   rootLogin: true,

@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { allScenarios, logPath } from '../../support/harness/names.ts';
+import { KINDS, playHome, type Home } from '../../support/harness/one-guest.ts';
 import { play } from '../../support/harness/play.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import type { WorldFile } from '../../support/harness/world.ts';
 import { SOAK } from '../../support/switches.ts';
-import { KINDS, playHome, type Home } from './one-guest.ts';
 
 const NEW = { version: '9.3.1' };
 const OLD = { version: '9.2.11' };

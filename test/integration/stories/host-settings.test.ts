@@ -4,9 +4,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { playHome, type Home, type StoryStep } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
-import { playHome, type Home, type StoryStep } from './one-guest.ts';
 
 const NAS = '10.0.0.9:/export/media';
 const TUNNEL = {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AUTOMATIC, playHome, type StoryStep } from './one-guest.ts';
+import { AUTOMATIC, playHome, type StoryStep } from '../../support/harness/one-guest.ts';
 
 const free =
   (node: string, workers: number): StoryStep =>

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openState } from '../../../lib/state/store.ts';
+import { playHome, type Home } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
-import { playHome, type Home } from './one-guest.ts';
 
 /** Small guests on pve1 beside web, which is restored first and takes `minutes`. */
 function homeWith(names: readonly string[], minutes = 0, nodes = ['pve1', 'pve2']): Home {

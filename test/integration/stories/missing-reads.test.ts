@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AUTOMATIC, KINDS, playHome, type Home, type StoryStep } from './one-guest.ts';
+import { AUTOMATIC, KINDS, playHome, type Home, type StoryStep } from '../../support/harness/one-guest.ts';
 
 /** Beside web, a VM with that check, which is blocked for lack of a backup. */
 function withBlockedVm(check: string): Home {

@@ -1,9 +1,16 @@
 /** A copy that is proven never to have run supersedes nothing. Without that proof it stays the current one. */
 
 import { test } from 'node:test';
+import {
+  AUTOMATIC,
+  KINDS,
+  playHome,
+  type Home,
+  type StoryStep,
+  playSteps,
+} from '../../support/harness/one-guest.ts';
 import { loadScenario } from '../../support/harness/scenario.ts';
 import { Stage } from '../../support/harness/stage.ts';
-import { AUTOMATIC, KINDS, playHome, type Home, type StoryStep, playSteps } from './one-guest.ts';
 
 /** Each copy gets a bridge that its node lacks just before its start, so that the start's task fails. */
 function breakStarts({ labs }: Stage): void {

@@ -6,10 +6,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
+import { playHome } from '../../support/harness/one-guest.ts';
 import { loadScenario } from '../../support/harness/scenario.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { carryOut } from '../../support/harness/steps.ts';
-import { playHome } from './one-guest.ts';
 
 const GOAL_MS = 5_000;
 

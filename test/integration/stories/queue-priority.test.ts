@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { playHome, type Home } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
-import { playHome, type Home } from './one-guest.ts';
 
 /** Two restores run at a time and two failovers are prepared, so two of these are queued. */
 const OTHERS = [102, 103, 104, 105, 106, 107];

@@ -1,7 +1,7 @@
 /** Tests that the service finishes a requested recovery whose command was killed, and when it must not. */
 
 import { test } from 'node:test';
-import { playHome, type Home } from './one-guest.ts';
+import { playHome, type Home } from '../../support/harness/one-guest.ts';
 
 const OTHERS = [102, 103, 104, 105];
 

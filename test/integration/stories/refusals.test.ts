@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withoutRepeats } from '../../../lib/decide/refusal.ts';
 import { adviceViolations } from '../../support/harness/advice-rule.ts';
-import { playHome } from './one-guest.ts';
+import { playHome } from '../../support/harness/one-guest.ts';
 
 const WITH_DB = {
   world: {

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { GuestKind } from '../../../lib/model/cluster/guest-kind.ts';
+import { KINDS, playHome, type StoryStep } from '../../support/harness/one-guest.ts';
 import { SOAK } from '../../support/switches.ts';
-import { KINDS, playHome, type StoryStep } from './one-guest.ts';
 
 const [OLD, NEWER] = [101, 1_000_101];
 const MOVED = ['cron', 'run failover web --planned --to pve2', 'cron', 'two copies may run'];

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { playHome } from './one-guest.ts';
+import { playHome } from '../../support/harness/one-guest.ts';
 
 const HOME = {
   more: "  db: { vmid: 102, nodes: [pve2], checks: [tcp: '10.0.0.102:5432'] }",

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { storedGuests } from '../../../lib/decide/copies/removed-guests.ts';
-import { playHome } from './one-guest.ts';
+import { playHome } from '../../support/harness/one-guest.ts';
 
 for (const restoreVia of ['api', 'auto', 'shell'])
   test(`the stored entry can be read back with restoreVia: ${restoreVia}`, () =>

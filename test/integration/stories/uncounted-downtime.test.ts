@@ -1,9 +1,9 @@
 /** An outage that began in a maintenance, or between two runs, is not stated as shorter than it was. */
 
 import { test } from 'node:test';
+import { AUTOMATIC, playHome, playSteps } from '../../support/harness/one-guest.ts';
 import { loadScenario } from '../../support/harness/scenario.ts';
 import { Stage } from '../../support/harness/stage.ts';
-import { AUTOMATIC, playHome, playSteps } from './one-guest.ts';
 
 const UP_TO = /up to 3\d min/.source;
 

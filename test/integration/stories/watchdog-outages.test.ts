@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { playHome, type Home, type StoryStep } from './one-guest.ts';
+import { playHome, type Home, type StoryStep } from '../../support/harness/one-guest.ts';
 
 const INIT = 'run init --watchdog --accept-resets --has-boot-hold';
 const PACE = '--for 55s --every 10s --detach';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { MINUTE_MS } from '../../../lib/util/units.ts';
-import { AUTOMATIC, KINDS, playHome } from './one-guest.ts';
+import { AUTOMATIC, KINDS, playHome } from '../../support/harness/one-guest.ts';
 
 const BY_NAME = "http: 'http://web.invalid/'";
 const BY_ADDRESS = "http: 'http://10.0.0.101/'";

@@ -2,10 +2,7 @@
 
 import { loadScenario } from '../harness/scenario.ts';
 import { Stage } from '../harness/stage.ts';
-import { carryOut } from '../harness/steps.ts';
-
-/** A sentence of test/scenarios/README.md, or a function. */
-export type Step = string | ((stage: Stage) => void | Promise<void>);
+import { perform, type Step } from '../harness/steps.ts';
 
 export function stageOf(scenario: string): Stage {
   const loaded = loadScenario(scenario);
@@ -13,18 +10,12 @@ export function stageOf(scenario: string): Stage {
   return new Stage(world, { inventory: loaded.inventory, scenario: loaded });
 }
 
-export async function playStep(stage: Stage, step: Step): Promise<void> {
-  await (typeof step === 'string' ? carryOut(stage, step) : step(stage));
-  await stage.run(stage.settled());
-  stage.check();
-}
-
 /** Throws with the end of the log if a step fails. */
 export async function play(scenario: string, steps: readonly Step[]): Promise<void> {
   const stage = stageOf(scenario);
   let current: Step = '';
   try {
-    for (current of steps) await playStep(stage, current);
+    for (current of steps) await perform(stage, current);
   } catch (error) {
     const log = stage.finish().split('\n').slice(-40).join('\n');
     throw new Error(`at "${String(current)}": ${String(error)}\n${log}`, { cause: error });

@@ -2,10 +2,10 @@
 
 import type * as z from 'zod';
 import type { GuestKind } from '../../../lib/model/cluster/guest-kind.ts';
-import { playOn } from '../../faults/staged.ts';
-import { withBlocks } from '../../support/harness/inventory.ts';
-import { Stage } from '../../support/harness/stage.ts';
-import { WorldFile } from '../../support/harness/world.ts';
+import { withBlocks } from './inventory.ts';
+import { Stage } from './stage.ts';
+import { playOn, type Step } from './steps.ts';
+import { WorldFile } from './world.ts';
 
 export interface Home {
   readonly kind?: GuestKind;
@@ -22,7 +22,7 @@ export interface Home {
   readonly more?: string;
 }
 
-export type StoryStep = string | ((stage: Stage) => void | Promise<void>);
+export type StoryStep = Step;
 
 export const KINDS: readonly GuestKind[] = ['lxc', 'qemu'];
 /** Without these, an operator confirms each failover. */
@@ -58,6 +58,9 @@ ${/^nodes:/m.test(more) ? '' : 'nodes: { pve1: { fence: [manual] }, pve2: { fenc
 /** Plays the steps, and checks the invariants after each. */
 export function playSteps(stage: Stage, steps: readonly StoryStep[]): Promise<void> {
   return playOn(stage, async (step) => {
-    for (const next of steps) await (typeof next === 'string' ? step(next) : next(stage));
+    for (const next of steps) {
+      await (typeof next === 'string' ? step(next) : next(stage));
+      stage.check();
+    }
   });
 }
