@@ -2,6 +2,7 @@ import type { Decision, FailoverRequest, Gate } from '../model/decision.ts';
 import { ruleOf, type GateName } from '../model/gate-rules.ts';
 import { INTERNAL } from '../model/internal.ts';
 import { nextStep, type Advice, type AdvicePart } from '../model/remedy.ts';
+import { storedDecision, TOLD } from '../model/state/told.ts';
 
 export function pass(gate: GateName, evidence: string): Gate {
   return { gate, ok: true, evidence, flip: null };
@@ -82,12 +83,14 @@ export function isQueued({ kind, gates }: Decision): boolean {
 
 /** What the state keeps of a guest's last decision, in `told`: its kind, and the gates that have failed. */
 export function decisionEntry({ container, kind, gates }: Decision): [key: string, signature: string] {
-  return [`decision ${container}`, [kind, ...gates.filter((g) => !g.ok).map((g) => g.gate)].join(' ')];
+  return [TOLD.decision + container, [kind, ...gates.filter((g) => !g.ok).map((g) => g.gate)].join(' ')];
 }
 
 /** Whether the last poll has found a guest's failover due, with or without a free slot. */
 export function wasFailoverDue(reported: Readonly<Record<string, string>>, guest: string): boolean {
-  return ['failover', 'wait turn'].includes(reported[`decision ${guest}`] ?? '');
+  const last = storedDecision(reported, guest);
+  if (last?.kind === 'failover') return last.failedGates.length === 0;
+  return last?.kind === 'wait' && last.failedGates.join() === 'turn';
 }
 
 /** The nodes whose confirmation the guest waits for; none if something else blocks its failover, too. */

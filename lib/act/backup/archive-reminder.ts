@@ -4,6 +4,7 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import { recordedArchives } from '../../model/copies/kept-archive.ts';
 import { INTERNAL } from '../../model/internal.ts';
+import { TOLD } from '../../model/state/told.ts';
 import { formatSize, HOUR_MS, WEEK_MS } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { findKeptArchives } from './kept-archives.ts';
@@ -19,7 +20,7 @@ export async function remindOfKeptArchives(
 ): Promise<void> {
   const { inventory, state, runtime, reporter } = context;
   const known = state.read();
-  const keyOf = (volid: string): string => `archive ${archiveOf(volid)}`;
+  const keyOf = (volid: string): string => TOLD.archiveReminder + archiveOf(volid);
   const waiting = Object.values(inventory.guests).flatMap((guest) => {
     const volids = recordedArchives(known, guest.name).filter(
       (volid) => known.told[keyOf(volid)] === undefined,

@@ -6,6 +6,7 @@ import type { Decision } from '../../model/decision.ts';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
+import { storedDecision } from '../../model/state/told.ts';
 import { HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import { UP_DELAY_MS, type Notice } from './notices.ts';
 
@@ -99,7 +100,9 @@ function returnStagesMs({ everyMs, runners, containers }: State, guest: string |
 function isRecovering(state: State, name: string, { down, verdict, streak }: GuestState): boolean {
   return (
     down &&
-    (verdict?.kind === 'healthy' || decisionOn(state, name) !== 'blocked' || streak?.begunAt !== undefined)
+    (verdict?.kind === 'healthy' ||
+      storedDecision(state.told, name)?.kind !== 'blocked' ||
+      streak?.begunAt !== undefined)
   );
 }
 
@@ -113,18 +116,13 @@ export function isMoving({ state, running, now }: Progress): boolean {
   return (
     running.some(({ kind, data }) => kind === 'failover' && now - (data.verifiedAt ?? now) < UP_DELAY_MS) ||
     Object.entries(state.containers).some(
-      ([name, record]) => hasLostNode(record) && decisionOn(state, name) === 'wait',
+      ([name, record]) => hasLostNode(record) && storedDecision(state.told, name)?.kind === 'wait',
     )
   );
 }
 
 function hasLostNode({ verdict, streak, failures }: GuestState): boolean {
   return verdict?.kind === 'unhealthy' && streak?.kind === 'silent' && failures > 0;
-}
-
-/** The kind of the last decision. It is stored before the names of its failed gates. */
-function decisionOn({ told }: State, guest: string): string | undefined {
-  return told[`decision ${guest}`]?.split(' ')[0];
 }
 
 /** The next run alerts that the node stays powered off. */

@@ -6,11 +6,9 @@
 import { isAboutMissingNode } from '../../decide/nodes/recheck-after-return.ts';
 import { sentOf } from '../../model/state/need.ts';
 import type { State } from '../../model/state/state.ts';
+import { TOLD } from '../../model/state/told.ts';
 import { createNotice, type Notice } from './notices.ts';
 import type { Present } from './resolved.ts';
-
-/** In `told`, before `cluster/node`. The value is when its alert began. */
-const OFFLINE = 'offline ';
 
 interface Changes {
   readonly ledger: State['needs'];
@@ -25,7 +23,7 @@ export function withNodeReturns(
   const told = { ...stored.told };
   const ended = Object.hasOwn(ledger, 'sight') ? undefined : stored.needs['sight'];
   for (const part of sentOf(ended)?.parts ?? [])
-    if (part.includes('/') && !up.has(part)) told[OFFLINE + part] ??= String(ended?.since);
+    if (part.includes('/') && !up.has(part)) told[TOLD.offlineNode + part] ??= String(ended?.since);
   // The all-clear of such an alert may report the return too.
   const isAwaited = Object.entries(ledger).some(
     ([key, need]) =>
@@ -33,8 +31,8 @@ export function withNodeReturns(
       (key === 'sight' || (isAboutMissingNode(key) && need.parts === undefined)),
   );
   const returns: Notice[] = [];
-  for (const [key, since] of Object.entries(told).filter(([name]) => name.startsWith(OFFLINE))) {
-    const place = key.slice(OFFLINE.length);
+  for (const [key, since] of Object.entries(told).filter(([name]) => name.startsWith(TOLD.offlineNode))) {
+    const place = key.slice(TOLD.offlineNode.length);
     const isReported =
       [...movedAt.values()].some((at) => at > Number(since)) ||
       notices.some(({ about }) => about?.kind === 'node-back' && about.name === place);
