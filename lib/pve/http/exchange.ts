@@ -13,6 +13,13 @@ export interface RawResponse {
   readonly body: string | null;
 }
 
+/** A request that stays open although its caller has given up. */
+export interface LateResponse {
+  /** Null: it has ended without a response. */
+  readonly status: Promise<number | null>;
+  readonly abort: (reason: Error) => void;
+}
+
 /** A handler for undici's `dispatch`. Its `request` would cost a stream and a signal for each call. */
 export class Exchange implements Dispatcher.DispatchHandler {
   readonly response: Promise<RawResponse>;
@@ -24,6 +31,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
   #aborted: Error | null = null;
   #head: Omit<RawResponse, 'body'> = { status: 0, reason: '', headers: {} };
   #bytes = 0;
+  #hasEnded = false;
 
   constructor(request: Dispatcher.DispatchOptions) {
     this.#request = request;
@@ -47,6 +55,17 @@ export class Exchange implements Dispatcher.DispatchHandler {
     this.#aborted = reason;
     this.#reject(reason);
     this.#controller?.abort(reason);
+  }
+
+  /** Like `abort`, but a request that was sent stays open if there is someone to take it over. */
+  giveUp(reason: Error, takeOver?: (late: LateResponse) => void): void {
+    if (takeOver === undefined || !this.mayBeSent || this.#hasEnded) return this.abort(reason);
+    this.#reject(reason);
+    const status = new Promise<number | null>((resolve) => {
+      this.#resolve = (response) => resolve(response.status);
+      this.#reject = () => resolve(null);
+    });
+    takeOver({ status, abort: (why) => this.abort(why) });
   }
 
   onRequestStart(controller: Dispatcher.DispatchController): void {
@@ -78,6 +97,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
 
   #end(body: string | null): void {
     const { status, reason, headers } = this.#head;
+    this.#hasEnded = true;
     this.#resolve({ status, reason, headers, body });
   }
 }
