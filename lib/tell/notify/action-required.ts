@@ -106,6 +106,8 @@ export function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[]
         toldAt !== null &&
         dormant !== true &&
         (isUnknown !== true || kindOf(key) !== 'ahead') &&
+        // Powering a node on would cancel its failovers.
+        !(kindOf(key) === 'off' && busy.size > 0) &&
         // The operator has answered the alert about a node whose guests are being recovered.
         !(kindOf(key) === 'sight' && about?.guests?.some((name) => busy.has(name)) === true),
     )

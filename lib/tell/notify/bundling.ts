@@ -19,9 +19,12 @@ const MAX_WAIT_MS = {
   recovery: 300_000,
   return: 300_000,
 } as const;
-/** The operator has ordered these moves, and needs one message when all have ended. */
-const PLANNED = {
-  kinds: new Set<string | undefined>(['failed-back', 'moved']),
+/**
+ * These wait until all moves have ended. An operator who has ordered the moves needs one message, and the advice to power
+ * a fenced node on would cancel its failovers.
+ */
+const AFTER_MOVES = {
+  kinds: new Set<string | undefined>(['failed-back', 'moved', 'off']),
   maxWaitMs: 6 * HOUR_MS,
 } as const;
 const STAGES_MS = 30_000;
@@ -40,7 +43,7 @@ export function delayOf(own: readonly Notice[], all: readonly Notice[], now: num
   const newest = Math.max(...all.map(({ at }) => at));
   const delays = own.map(({ at, seenAt = at, joins, about }) => {
     // A node that has rejoined its cluster queues its old alerts again.
-    const from = about?.state === 'past' ? seenAt : PLANNED.kinds.has(about?.kind) ? newest : at;
+    const from = about?.state === 'past' ? seenAt : AFTER_MOVES.kinds.has(about?.kind) ? newest : at;
     return now - from > LATE_MS + MAX_WAIT_MS[joins ?? 'outage'] ? now - from : 0;
   });
   return Math.max(...delays);
@@ -52,9 +55,10 @@ export function isEventOpen({ joins, at, container, about }: Notice, progress: P
   const ageMs = Math.abs(now - at);
   if (
     joins === undefined ||
-    ageMs >= (PLANNED.kinds.has(about?.kind) ? PLANNED.maxWaitMs : MAX_WAIT_MS[joins])
+    ageMs >= (AFTER_MOVES.kinds.has(about?.kind) ? AFTER_MOVES.maxWaitMs : MAX_WAIT_MS[joins])
   )
     return false;
+  if (about?.kind === 'off' && !Object.hasOwn(state.needs, `off ${about.name}`)) return false;
   const place = state.containers[container ?? '']?.current;
   const onNode = Object.entries(state.containers).filter(
     ([, { current }]) => place == null || (current?.cluster === place.cluster && current.node === place.node),
@@ -150,8 +154,10 @@ export function bundle<T extends { readonly notice: Notice }>(
   const news = due.filter(
     ({ notice: { follows } }) => follows === undefined || !target.topics.includes(follows),
   );
-  // Whatever waits is sent along, so that no notice overtakes an older one.
-  if (isProgram(target) || news.some(({ notice }) => !isOpen(notice))) return { send: due, drop: [] };
+  if (isProgram(target)) return { send: due, drop: [] };
+  // Whatever waits is sent along, so that no notice overtakes an older one, unless its advice would come too early.
+  if (news.some(({ notice }) => !isOpen(notice)))
+    return { send: due.filter(({ notice }) => notice.about?.kind !== 'off' || !isOpen(notice)), drop: [] };
   const waits = (entry: T): boolean =>
     news.includes(entry) || (news.length > 0 && entry.notice.joins !== undefined);
   return { send: [], drop: due.filter((entry) => !waits(entry)) };

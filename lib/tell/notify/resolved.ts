@@ -18,6 +18,8 @@ export interface Present {
   readonly hasNodeReturned: boolean;
   /** The node that has just returned, as `cluster/node`. */
   readonly returnedNode?: string | undefined;
+  /** Whether a guest whose home is `cluster/node` is on another node. */
+  readonly hasGuestsAway?: (place: string) => boolean;
   readonly offlineNodes?: readonly string[];
   /** The online nodes whose API does not respond, although they have not just booted. */
   readonly silentNodes?: readonly string[];
@@ -89,7 +91,10 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     uncopied: () =>
       present.open.includes(`unsaved ${name}`) ? null : isUp ? { about: { kind: 'fixed' } } : {},
     jobs: () => (hasMoved ? { follows: 'failover' } : {}),
-    off: () => (isUp ? { ...nodeIsBack(name), next: failbackAdvice(`--node ${name}`) } : {}),
+    off: () => {
+      const advice = present.hasGuestsAway?.(name) === true ? { next: failbackAdvice(`--node ${name}`) } : {};
+      return isUp ? { ...nodeIsBack(name), ...advice } : {};
+    },
     reset: () => (isUp ? nodeIsBack(name) : null),
     // The alert also ends when the node fails, or all watchdogs are disarmed.
     unarmed: () => (isUp && !hasOpen(present, 'disarmed') ? {} : null),

@@ -64,18 +64,20 @@ export function rolesIn(sections: readonly Section[]): {
   );
   const [top] = ranked;
   if (top === undefined) throw new Error('bug: a message without notices');
-  const lead = top.first.urgency === 'urgent' ? top : (recoveryIn(ranked) ?? top);
+  const lead = top.first.urgency === 'urgent' ? top : worstNews(top, ranked);
   return { top, lead, asking: [lead, ...ranked].find(({ steps }) => steps.length > 0) };
 }
 
-/** The end of an outage or of a general alarm matters more than what is left to tidy up, above all if data was lost. */
-function recoveryIn(sections: readonly Section[]): Section | undefined {
+/** A loss of data is worse than a warning. Among good news, the end of an outage or of a general alarm leads. */
+function worstNews(top: Section, sections: readonly Section[]): Section {
   const recoveries = sections.filter(({ about }) => RECOVERIES.has(about?.kind));
   const haveMovedOn = recoveries.some(({ about }) => about?.kind === 'failed-back');
+  const loss = recoveries.find(({ about }) => about?.lostMs !== undefined && !haveMovedOn);
+  if (loss !== undefined || urgencyOf(top) === RANK.warning) return loss ?? top;
   return (
-    recoveries.find(({ about }) => about?.lostMs !== undefined && !haveMovedOn) ??
     recoveries[0] ??
-    sections.find(({ about, first }) => about?.wasUrgent === true && first.container === null)
+    sections.find(({ about, first }) => about?.wasUrgent === true && first.container === null) ??
+    top
   );
 }
 
