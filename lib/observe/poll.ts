@@ -2,7 +2,7 @@
 
 import { expectedVmids } from '../decide/copies/expected-vmids.ts';
 import { withoutDoubtfulResults } from '../decide/health/check-intervals.ts';
-import { withLastKnownMembers } from '../decide/nodes/unreachable-cluster.ts';
+import { hasProxyError, withLastKnownMembers } from '../decide/nodes/unreachable-cluster.ts';
 import type { ClusterView, ProbeResult } from '../model/cluster/observation.ts';
 import { withReadings } from '../model/cluster/reading.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
@@ -42,7 +42,10 @@ async function pollNodes(
     name,
     pingAnswers: await pingNode(deps.runtime, ip ?? null, deps.signal),
   }));
-  return withReadings(view, host, lineages, { nodes: await Promise.all(pings) });
+  const nodes = await Promise.all(pings);
+  // A running node behind a failing proxy is unread, not unreachable.
+  if (hasProxyError(polled) && nodes.some(({ pingAnswers }) => pingAnswers === true)) return polled;
+  return withReadings(view, host, lineages, { nodes });
 }
 
 export async function runChecks(

@@ -101,9 +101,9 @@ export interface PveReads {
   expectNodes(nodes: readonly KnownNode[]): void;
   /**
    * True if the node's API responds through the current endpoint, or directly if that has no address for it. False on
-   * 595/596, or a refused or timed-out call.
+   * 595/596, or a refused or timed-out call. Null on a proxy's own error, which proves neither.
    */
-  nodeAnswers(node: string, options?: CallOptions): Promise<boolean>;
+  nodeAnswers(node: string, options?: CallOptions): Promise<boolean | null>;
   /**
    * Has `node` connect to the API at `url`. Needs Sys.AccessNetwork. Rejects only when the signal aborts. `isOpen`: the
    * node may still be trying.

@@ -38,6 +38,11 @@ function isUnreachable({ endpoints }: ClusterView): boolean {
   return endpoints.length > 0 && endpoints.every((e) => !e.ok && e.silent === true);
 }
 
+/** Whether the silence of an endpoint is known only from a proxy's error. */
+export function hasProxyError(view: ClusterView | undefined): boolean {
+  return view?.endpoints.some(({ isProxyError }) => isProxyError) === true;
+}
+
 /** Whether this is a stand-alone node that earlier runs have seen and that is unreachable now. */
 export function isUnreachableStandalone(view: ClusterView | undefined): boolean {
   return view?.remembered !== undefined && view.standalone;

@@ -13,7 +13,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { ownMember, peerOf } from '../../model/inventory/mutual.ts';
 import type { Situation } from '../../model/situation.ts';
 import { bootTimeOf } from '../nodes/booting.ts';
-import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
+import { hasProxyError, isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
 
 /** `isOwnStop`: the restart that asks has stopped the copy, or is about to. */
 export function mayRestartAlone(
@@ -28,8 +28,11 @@ export function mayRestartAlone(
   if (!isUnreachableStandalone(view) || view?.nodes.some(({ pingAnswers }) => pingAnswers === true) === true)
     return false;
   const place = nodeKey(peer);
-  const knownAt = [state.lastSeenOnline[place], state.fenceConfirmed[place]?.at, state.fenced[place]?.at];
-  if (!knownAt.some((at) => at !== undefined && at >= bootedAt)) return false;
+  const seenAt = state.lastSeenOnline[place] ?? -Infinity;
+  const offAt = Math.max(state.fenceConfirmed[place]?.at ?? -Infinity, state.fenced[place]?.at ?? -Infinity);
+  if (Math.max(seenAt, offAt) < bootedAt) return false;
+  // A proxy's error does not show that the other instance has stopped acting.
+  if (hasProxyError(view) && offAt < seenAt) return false;
   if (isOwnStop || detail.status === 'running') return true;
   const { lastTask, status } = detail;
   if (status === null || isUnread(lastTask)) return false;

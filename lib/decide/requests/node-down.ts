@@ -10,6 +10,7 @@ import type { Situation } from '../../model/situation.ts';
 import { groupBy } from '../../util/lists.ts';
 import { tooOldBackup } from '../gate.ts';
 import { withConfirmation } from '../nodes/simulate-confirmation.ts';
+import { isUnreachableStandalone } from '../nodes/unreachable-cluster.ts';
 import { nodesToConfirmTogether } from '../nodes/wrong-plug.ts';
 import { decideBatch } from './batch-request.ts';
 
@@ -65,4 +66,11 @@ export function wouldAcceptConfirmation(
     (read) => read.node === node && read.power === 'on',
   );
   return hasPower !== true && nodesToConfirmTogether(state, nodeKey({ cluster, node })).length === 0;
+}
+
+/** Why the observation does not show the guests of a cluster; null: it does. */
+export function whyUnread({ clusters }: Observation, { cluster }: Pick<Target, 'cluster'>): string | null {
+  const view = clusters[cluster];
+  if (view === undefined || view.via !== null || isUnreachableStandalone(view)) return null;
+  return [`no node with quorum responds in cluster ${cluster}`, ...view.problems].join('; ');
 }

@@ -179,7 +179,7 @@ export interface TimeoutCache {
   /** By `cluster endpoint`. */
   readonly endpoints: TimeoutTracker<Awaited<ReturnType<PveReads['endpointView']>>>;
   /** By `cluster/node`: whether its API responds. */
-  readonly apis: TimeoutTracker<boolean>;
+  readonly apis: TimeoutTracker<boolean | null>;
   /** By address: whether it replies to a ping. */
   readonly pings: TimeoutTracker<boolean | null>;
   /** By `probeKey`. */
@@ -224,7 +224,7 @@ export function createTimeoutCache(clock: Clock, outer: AbortSignal | undefined)
     context,
     ({ ok, failure }) => !ok && failure === 'network',
   );
-  const apis = new TimeoutTracker<boolean>(context, (answers) => !answers);
+  const apis = new TimeoutTracker<boolean | null>(context, (answers) => answers !== true);
   const pings = new TimeoutTracker<boolean | null>(context, (answers) => answers === false);
   const probes = new TimeoutTracker<ProbeResult>(
     context,

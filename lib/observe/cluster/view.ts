@@ -165,12 +165,13 @@ function pollEndpoint({ api, cluster, timeouts, quiet }: PollDeps, endpoint: str
 
 function emptyView(cluster: string, endpointViews: readonly Endpoint[]): Omit<ClusterView, 'at'> {
   const endpoints: EndpointView[] = endpointViews.map(
-    ({ endpoint, ok, error, failure, silent, node, quorate, online }) => ({
+    ({ endpoint, ok, error, failure, silent, isProxyError, node, quorate, online }) => ({
       endpoint,
       ok,
       error,
       failure,
       ...(silent === undefined ? {} : { silent }),
+      ...(isProxyError === undefined ? {} : { isProxyError }),
       node,
       quorate,
       online,

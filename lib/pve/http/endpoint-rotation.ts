@@ -1,7 +1,7 @@
 /**
  * Chooses the endpoint for each request. Reads go to the current endpoint, then to the others in order if the response
- * is incomplete or the endpoint has no address for the node. After an error that proves nothing, they are repeated
- * once. Writes go only to the current endpoint, and only once.
+ * is incomplete or a proxy's error, or the endpoint has no address for the node. After an error that proves nothing,
+ * they are repeated once. Writes go only to the current endpoint, and only once.
  */
 
 import type * as z from 'zod';
@@ -9,6 +9,7 @@ import { clusterSuffix } from '../../model/fragments.ts';
 import type { Clock } from '../../util/clock.ts';
 import { InputError } from '../../util/errors.ts';
 import {
+  isGatewayError,
   isNetworkFailure,
   isPeerFailure,
   isUnknownNode,
@@ -123,7 +124,8 @@ export function createRotation(options: {
       } catch (error) {
         if (error instanceof WithheldError) return { refusal: error };
         // A node that has just booted may not know the address of another one yet.
-        if (!isNetworkFailure(error) && !isUnknownNode(error)) return { refusal: error };
+        if (!isNetworkFailure(error) && !isUnknownNode(error) && !isGatewayError(error))
+          return { refusal: error };
         failures.push(error);
         throw error;
       }
@@ -140,7 +142,7 @@ export function createRotation(options: {
       throw answer.refusal;
     }
     if (failures.some(isNetworkFailure)) countUnanswered(call);
-    throw failures.find(isUnknownNode) ?? combined(cluster, call, failures);
+    throw failures.find(isUnknownNode) ?? failures.find(isGatewayError) ?? combined(cluster, call, failures);
   }
 
   function write<T>(call: Call, schema: z.ZodType<T>, callOptions?: CallOptions): Promise<T> {
@@ -170,8 +172,8 @@ function isInconclusiveResponse(error: unknown): boolean {
 }
 
 /** Whether the node behind the endpoint may have caused the timeout. That is possible if the request was sent. */
-function nodeMayHang({ node }: Call, { failure, outcome }: RequestError): boolean {
-  return node !== null && failure === 'timeout' && outcome === 'unknown';
+function nodeMayHang({ node }: Call, { failure, outcome, status }: RequestError): boolean {
+  return node !== null && (failure === 'timeout' || status === 504) && outcome === 'unknown';
 }
 
 /** Returns a single failure as it is, and several as one sentence, with each endpoint's reason. */

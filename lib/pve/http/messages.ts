@@ -46,7 +46,7 @@ export function explainResponse(response: ErrorResponse): Explanation {
   if (response.status >= 502 && response.status <= 504)
     return {
       message: `${response.what}: ${response.endpoint}${clusterSuffix(response.cluster)} responds with ${`${response.status} ${response.raw}`.trim()}, which comes from a proxy in front of the API`,
-      hint: 'list the nodes in api.endpoints, not a proxy or load balancer',
+      hint: 'check that the node is running, and that the proxy can reach it',
       outcome,
       failure: 'answer',
     };

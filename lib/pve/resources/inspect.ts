@@ -11,6 +11,7 @@ import type { TagAccess } from '../../model/cluster/tag-access.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import { getCall, guestPath, path } from '../calls.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
+import { isStandardPhrase, RequestError } from '../http/failure.ts';
 import type { CallOptions } from '../http/transport.ts';
 import * as schemas from '../replies/inspect-schemas.ts';
 import { locationOf } from '../replies/location.ts';
@@ -36,6 +37,8 @@ export interface Inspection extends HardwareInspection {
   bootedAt(node: string, options?: CallOptions): Promise<number>;
   /** The node's memory in bytes, as it reports it. Needs Sys.Audit on the node. */
   memory(node: string, options?: CallOptions): Promise<{ readonly total: number; readonly used: number }>;
+  /** Whether errors arrive through this endpoint without their text. It asks `node` for a guest that does not exist. */
+  dropsErrorTexts(endpoint: string, node: string, options?: CallOptions): Promise<boolean>;
   /** A guest's MAC addresses, upper case. Needs VM.Audit on it. */
   macsOf(
     guest: { readonly type: 'lxc' | 'qemu'; readonly node: string; readonly vmid: number },
@@ -144,6 +147,20 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
     async memory(node, options) {
       const call = getCall(`reading the memory of ${node}`, node, path('nodes', node, 'status'));
       return (await read(call, schemas.MemoryReply, options)).memory;
+    },
+    async dropsErrorTexts(endpoint, node, options) {
+      const call = getCall(
+        'checking the text of an error',
+        node,
+        path('nodes', node, 'lxc', 999_999_999, 'config'),
+      );
+      try {
+        await sendTo(endpoint, call, schemas.GuestNetsReply, options);
+        return false;
+      } catch (error) {
+        if (!(error instanceof RequestError) || (error.status !== 500 && error.status !== 403)) throw error;
+        return isStandardPhrase(error.status, error.raw);
+      }
     },
     async macsOf({ type, node, vmid }, options) {
       const where = path('nodes', node, type, vmid, 'config');

@@ -10,6 +10,7 @@ import { getCall, onbootDelayCall, path, powerNodeCall } from '../calls.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import {
   isInconclusive,
+  isGatewayError,
   isNetworkFailure,
   isPeerFailure,
   isUnknownNode,
@@ -105,6 +106,7 @@ export function nodeMethods(
         await send(rotation.current(), call, NodeStatusReply, limits);
         return true;
       } catch (error) {
+        if (isGatewayError(error)) return null;
         // The login failed, so the node was not contacted.
         if (error instanceof RequestError && error.login) throw error;
         if (error instanceof NotRelayedError)

@@ -97,6 +97,7 @@ export const DRIVES: {
     (api) => api.inspect.snippets('pve1', 'local'),
     (api) => api.inspect.bootedAt('pve1'),
     (api) => api.inspect.memory('pve1'),
+    (api) => api.inspect.dropsErrorTexts(api.endpoints[0] ?? '', 'pve1'),
     (api) => api.inspect.macsOf({ type: 'lxc', node: 'pve1', vmid: 101 }),
     (api) => api.inspect.macsOf({ type: 'qemu', node: 'pve1', vmid: 200 }),
     (api) => api.inspect.statusOf({ type: 'qemu', node: 'pve1', vmid: 200 }),

@@ -32,6 +32,13 @@ function runs(seconds: number): number[] {
 /** Notes, and faults that cannot be combined with the others because they need another cluster size or access. */
 export const WORLDS: readonly Fault[] = [
   ['backup-more-often', (p) => saved(p)],
+  [
+    'endpoint-drops-errors',
+    (p) => {
+      yaml(p, 'https://10.0.0.16:8006', 'https://10.0.0.16:8443');
+      trap(p, /lxc.999999999.config/, () => reply(null, 500, 'Internal Server Error'));
+    },
+  ],
   ['backup-five-minutes', onBackupServer],
   [
     'standby-behind',

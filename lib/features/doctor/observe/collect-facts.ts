@@ -17,7 +17,7 @@ import { observe } from '../../../observe/observe.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import { hostIn } from '../../../util/url.ts';
+import { apiUrlAt, hostIn } from '../../../util/url.ts';
 import { dependenciesOf } from '../decide/dependencies/dependencies.ts';
 import type { ClusterFacts, EndpointFacts, DoctorFacts, NodeFacts, HostFacts } from '../decide/facts.ts';
 import { readUsualArchiveFacts } from './archive-facts.ts';
@@ -201,14 +201,14 @@ async function clusterFacts(
     })),
   );
   const chosen = seen.find(({ view }) => view.ok && view.quorate) ?? seen.find(({ view }) => view.ok);
-  const endpoints: EndpointFacts[] = seen.map(({ view, certificate }) => ({
-    endpoint: view.endpoint,
-    ok: view.ok,
-    node: view.node,
-    failure: view.failure,
-    error: view.error,
-    certificate,
-  }));
+  const endpoints: EndpointFacts[] = await Promise.all(
+    seen.map(async ({ view: { endpoint, ok, node, nodes, failure, error }, certificate }) => {
+      const mayBeProxy = node !== null && !nodes.some(({ ip }) => ip !== null && apiUrlAt(ip) === endpoint);
+      const dropsErrorTexts =
+        mayBeProxy && (await orNull(inspect.dropsErrorTexts(endpoint, node, options), options));
+      return { endpoint, ok, node, failure, error, certificate, dropsErrorTexts };
+    }),
+  );
   if (chosen === undefined) {
     // The token is valid but lacks access to the cluster. It may still be able to read its own privileges.
     const refused = endpoints.some((e) => e.failure === 'auth');
