@@ -127,7 +127,10 @@ export function createVmCall(
   };
 }
 
-/** `seconds`: how long a shutdown may take before its task fails; it is never turned into a stop. */
+/**
+ * The call that changes a guest's power state. `seconds`: how long a shutdown may take before its task fails; it is
+ * never turned into a stop.
+ */
 export function powerCall(
   node: string,
   guest: GuestRef,
@@ -159,7 +162,7 @@ export function destroyCall(node: string, guest: GuestRef): Call {
   };
 }
 
-/** Empty tags and an empty description delete the old ones. */
+/** The call that changes a guest's config. Empty tags and an empty description delete the old ones. */
 export function setConfigCall(
   node: string,
   guest: GuestRef,

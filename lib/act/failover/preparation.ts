@@ -24,7 +24,7 @@ import { preflight } from './preflight.ts';
 import { setAsideSteps } from './set-aside-original.ts';
 import { driverOf } from './source-drivers.ts';
 
-/** In order. `onProven` receives whether the source's node is fenced. */
+/** Lists the steps before the restore, in order. `onProven` receives whether the source's node is fenced. */
 export function preparationSteps(
   context: Pick<ActContext, 'inventory'>,
   action: FailoverAction,
@@ -73,7 +73,10 @@ function leaveFailedNode(action: FailoverAction, prove: Step): Step[] {
   return [...moveTransferSteps(action), ...rest];
 }
 
-/** The proof comes last, because on an online node it requires the onboot=0 that `retire` sets. */
+/**
+ * Lists the steps that stop, back up and retire the source. The proof comes last, because on an online node it requires
+ * the onboot=0 that `retire` sets.
+ */
 function leaveOnlineNode(action: FailoverAction, prove: Step): Step[] {
   const { protect, retireSource, moveAside } = sourceSteps(action);
   const stop: Step =

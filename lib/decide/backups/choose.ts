@@ -145,7 +145,7 @@ export function summarizeRejections(rejected: BackupChoice['rejected']): BackupC
   return [...rejected.slice(0, REJECTIONS_SHOWN), { what, why: 'see `proxwarden backup list`' }];
 }
 
-/** A backup that several clusters list counts once, preferably as the copy's own cluster lists it. */
+/** Removes duplicates of a backup that several clusters list. It prefers the entry of the copy's own cluster. */
 function distinctBackups(backups: readonly BackupView[], { guest, current }: BackupRules): BackupView[] {
   const found = new Map<string, BackupView>();
   for (const cluster of new Set([current.cluster, ...clustersOf(guest, undefined)]))
@@ -282,7 +282,7 @@ export function acceptedBackup(
   return { volid: backup.volid, acceptAgeMs: hours * HOUR_MS };
 }
 
-/** The same as a command. */
+/** Returns the command with which an operator accepts this backup and its data loss. */
 export function acceptLossCommand(
   { name }: ProtectedGuest,
   backup: BackupView,

@@ -25,7 +25,10 @@ export function suspensionGates(guestCase: GuestCase): {
   };
 }
 
-/** With `mode: observe` ProxWarden never acts, even on request: such an entry need not name a restore target. */
+/**
+ * Passes only with `mode: protect`. With `mode: observe` ProxWarden never acts, even on request: such an entry need not
+ * name a restore target.
+ */
 export function modeGate({ name, mode }: ProtectedGuest): Gate {
   return mode === 'protect'
     ? pass('mode', 'the inventory sets mode: protect')

@@ -301,7 +301,7 @@ export function stepsToRaiseProof(
   return requiredLevel(demanded) > 1 ? raise.slice(0, 1) : [...raise];
 }
 
-/** The same steps as one sentence. */
+/** Words the steps that would raise a proof to the required level as one sentence. */
 export function adviceToRaiseProof(proof: Proof, demanded: Parameters<typeof requiredLevel>[0]): Advice {
   return { text: stepsToRaiseProof(proof, demanded).join('; '), remedies: proof[INTERNAL] ?? [] };
 }
@@ -347,7 +347,7 @@ export function proofOf(input: ProofInput): Proof {
   );
 }
 
-/** For a node that is online, but does not answer a read. That is no reason to stop anything. */
+/** Returns the advice for an online node that does not respond to a read, which is no reason to stop anything. */
 export function checkApiAdvice(node: string): string {
   return `run \`systemctl status pveproxy pvedaemon\` on ${node}, and fix the error that it or the API reports`;
 }

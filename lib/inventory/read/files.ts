@@ -56,7 +56,10 @@ export function readInventoryDirectory(dir: string): InventoryDirectory {
   }
 }
 
-/** The shared inventory has the commit and the programs of this node's clone. */
+/**
+ * Adds the commit and the programs of this node's clone to the shared inventory, which has neither. It counts as edited
+ * if its files differ from the clone's.
+ */
 function withNodeCheckout(folder: InventoryDirectory, local: string): InventoryDirectory {
   if (isSharedInventory(local) || findClone(local) === null) return folder;
   const { checkout, snapshot, sources } = readInventoryDirectory(local);

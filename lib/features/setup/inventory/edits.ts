@@ -42,7 +42,10 @@ export function backupStorageEdits(text: string, storage: string, known: readonl
     : [];
 }
 
-/** Removes another shell first, since its comments describe that one. */
+/**
+ * Returns the edits that set `shell: local`. They remove the old key first, because its comments describe another
+ * shell.
+ */
 export function localShellEdits(text: string): Edit[] {
   const path = ['shell'];
   if (valueIn(text, path) === 'local') return [];

@@ -5,7 +5,10 @@ import { asInstanceOn, memberName, ownMember } from '../../../../model/inventory
 import type { DoctorFacts } from '../facts.ts';
 import { currentCopies, type Simulation } from './simulate.ts';
 
-/** `guests` are on one node. Its own instance handles a failed service, and the other one a failed node. */
+/**
+ * Returns the inventory and state as the acting instance of a mutual pair sees them. The guests are on one node, whose
+ * own instance handles a failed service, while the other one handles a failed node.
+ */
 export function asActingInstance(
   inventory: Inventory,
   facts: DoctorFacts,

@@ -62,7 +62,10 @@ function requireFlags(flags: InitFlags): void {
     throw new InputError(`without a terminal, these flags are required: ${missing.join('; ')}`);
 }
 
-/** Runs `init`. Nothing is written until the very end. Throws ProxwardenErrors that explain what to do. */
+/**
+ * Runs `init`. The inventory is written last, so a failed run may already have created the token. Throws
+ * ProxwardenErrors that explain what to do.
+ */
 export async function init(context: InitContext): Promise<InitResult> {
   try {
     return await generate(context);

@@ -148,7 +148,10 @@ export function unservedGuests(facts: StorageFacts): { guest: ProtectedGuest; el
   });
 }
 
-/** A storage that still exists stays in the list, since it has the only backups until the next job. */
+/**
+ * Proposes a shared backup storage for guests whose entries lack it. A storage that still exists stays in the list,
+ * since it has the only backups until the next job.
+ */
 export function backupStorageDifferences(
   facts: StorageFacts,
   { backupStorage, canaries }: Draft,
