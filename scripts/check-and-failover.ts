@@ -50,8 +50,7 @@ export const checkAndFailover = defineCommand({
       })
       .option('changes-only', {
         type: 'boolean',
-        describe:
-          'in the log of all guests, omit what the previous poll printed too [on with --for or --detach]',
+        describe: 'do not repeat lines that the previous poll has printed [on with --for or --detach]',
       })
       .option('explain', {
         type: 'boolean',

@@ -71,7 +71,7 @@ export const lab = defineCommand({
       .example('$0 lab cut pve2', 'disconnect pve2 from the network while it keeps running; undo with fix')
       .example('$0 lab expect-one pve2', 'run `pvecm expected 1` on pve2, so that it has quorum alone')
       .example('$0 lab hang pve2', 'make its API accept connections but never respond; undo with fix')
-      .example('$0 lab fix pve2', 'undo cut and hang; mend and mend-network are earlier names')
+      .example('$0 lab fix pve2', 'undo cut and hang (aliases: mend, mend-network)')
       .example('$0 lab break web', 'make its services fail, even after a restart; undo with fix')
       .example('$0 lab break web@pve1', 'make them fail only on pve1, so that a move cures them')
       .example('$0 lab stop-by-hand web', 'stop a guest as in the web interface; undo with start-by-hand')
