@@ -25,7 +25,7 @@ jobs:
       - run: npm ci --no-audit --no-fund
       # The arm64 image (Raspberry Pi) is built and tested in an emulator.
       - run: sudo apt-get update -qq && sudo apt-get install -y -qq qemu-user-static
-      - run: node scripts/dev/run.mjs scripts/package/release.ts
+      - run: node --import=tsx scripts/package/release.ts
         env:
           GH_TOKEN: ${{ github.token }}
           # Optional: an armored OpenPGP secret key without a passphrase. It makes the release an apt repository.

@@ -4,4 +4,4 @@ out=$(realpath "${1:-.}")
 cd "$(dirname "$0")/../.." || exit
 # After a `git pull`, dist/ is outdated. CI has just built it.
 [ -n "${PROXWARDEN_SKIP_BUILD:-}" ] || node scripts/dev/build.mjs || exit
-exec node scripts/dev/run.mjs scripts/package/deb.ts "$out"
+exec node --import=tsx scripts/package/deb.ts "$out"

@@ -2,7 +2,7 @@
  * Builds and uploads the release files for a tag: npm package, Debian package, container images, checksums.
  * GITHUB_REF_NAME is the tag, GITHUB_REPOSITORY its repository, GH_TOKEN a token that may write its releases.
  * With APT_SIGNING_KEY, the release is also an apt repository.
- *   node scripts/dev/run.mjs scripts/package/release.ts
+ *   node --import=tsx scripts/package/release.ts
  */
 
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
@@ -23,7 +23,7 @@ async function build(version: string, out: string, context: string): Promise<voi
   // As `prepack` does, but without building again.
   await $`npm pkg delete scripts.prepare`;
   await $`npm pack --ignore-scripts --silent --pack-destination ${out}`;
-  const made = await $`${process.execPath} scripts/dev/run.mjs scripts/package/deb.ts ${out}`;
+  const made = await $`${process.execPath} --import=tsx scripts/package/deb.ts ${out}`;
   await $`cp ${made.stdout.trim()} scripts/package/Containerfile scripts/package/minutely.sh ${context}`;
   for (const arch of ['amd64', 'arm64']) {
     const [image, platform] = [`proxwarden:${version}`, `linux/${arch}`];

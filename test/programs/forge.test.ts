@@ -20,7 +20,7 @@ rm -rf "$1/etc/proxwarden"
 mount --bind "$1/etc" /etc
 for dir in /run /srv /var/lib /var/log /var/spool /usr/local/sbin; do mount -t tmpfs -o mode=755 none $dir; done
 mkdir -p /var/spool/cron/crontabs
-"$2" scripts/dev/run.mjs test/programs/forge/"$3" & wait $!`;
+"$2" --import=tsx test/programs/forge/"$3" & wait $!`;
 
 const STORIES = {
   'story.ts': 'with Gitea, a pull request reaches the service and a dispatch recovers a node',

@@ -122,7 +122,7 @@ test('test secrets contain the marker', (t) => {
 
 test('a leak fails the test run even if every test passes', () => {
   const run = (env: Record<string, string>): { status: number | null; stderr: string } =>
-    spawnSync(process.execPath, ['scripts/dev/run.mjs', 'scripts/dev/test.ts', 'dev/leaky'], {
+    spawnSync(process.execPath, ['--import=tsx', 'scripts/dev/test.ts', 'dev/leaky'], {
       env: { PATH: process.env['PATH'], PROXWARDEN_SKIP_BUILD: '1', ...env },
       encoding: 'utf8',
     });

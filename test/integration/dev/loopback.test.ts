@@ -106,7 +106,7 @@ for (const [way, code, fails, noted] of WAYS)
 test('an attempt at external access fails the test run even if every test passes', () => {
   const { status, stderr } = spawnSync(
     process.execPath,
-    ['scripts/dev/run.mjs', 'scripts/dev/test.ts', 'dev/leaky'],
+    ['--import=tsx', 'scripts/dev/test.ts', 'dev/leaky'],
     {
       env: { ...ENV, PROXWARDEN_SKIP_BUILD: '1', REACHING: BEYOND },
       encoding: 'utf8',
