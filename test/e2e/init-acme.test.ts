@@ -68,6 +68,7 @@ async function acmeCluster(t: TestContext, firstName: string) {
   return {
     nodes,
     issue,
+    run,
     file: join(folder, 'inventory', 'home.yaml'),
     async init(...trust: string[]): Promise<void> {
       const endpoint = `https://${firstName === 'localhost' ? firstName : host}:${port}`;
@@ -113,3 +114,28 @@ test('a node given by name yields the endpoints of all nodes', linux, async (t) 
   await cluster.issue();
   assert.deepEqual(await cluster.doctor(), { usable: 3, tls: [] });
 });
+
+for (const [key, signer] of [
+  ['names', undefined],
+  ['fingerprint', null],
+] as const)
+  test(
+    `doctor prints a working tls.${key} for certificates that the inventory's CA does not cover`,
+    linux,
+    async (t) => {
+      const cluster = await acmeCluster(t, 'pve1.example.org');
+      await cluster.init('--fingerprint', cluster.nodes[0]?.fingerprint ?? '');
+      await cluster.issue(signer);
+      const text = readFileSync(cluster.file, 'utf8');
+      const use = (setting: string): void =>
+        writeFileSync(cluster.file, text.replace(/names:(\n +- .*)+/, setting));
+      writeFileSync(join(cluster.file, '..', 'ca.pem'), (await identity({ isCa: true, common: 'PVE' })).cert);
+      use('ca: ca.pem');
+      const { stdout } = await cluster.run('doctor', '--json');
+      assert.doesNotMatch(stdout, /\{ ca:|insecure/);
+      const [, setting = ''] = /set tls: \{ (.*?) \}/.exec(stdout) ?? [];
+      assert.ok(setting.startsWith(key), stdout);
+      use(setting);
+      assert.deepEqual(await cluster.doctor(), { usable: 3, tls: [] });
+    },
+  );

@@ -98,6 +98,16 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
     typed('~/repo', 'unpause'),
     paused('~/var', false),
   ],
+  "a command below another working copy does not reach cron's cluster, but one below its own does": [
+    cron('~'),
+    (stage) => cpSync(pathOf(stage, '~/repo'), pathOf(stage, '~/office'), { recursive: true }),
+    typed('~/office/inventory', 'maintenance web --for 8h', { warns: true }),
+    'expect exit 2',
+    typed('~/office/docs/old', 'pause', { warns: true }),
+    paused('~/state', false),
+    typed('~/repo/inventory', 'pause'),
+    paused('~/state'),
+  ],
   'without a known job, a pause or maintenance warns': [
     typed('~/repo', 'check-and-failover'),
     typed('~/repo', 'maintenance web --for 1m', { warns: true }),

@@ -1,8 +1,10 @@
 /** The messages about a fenced node are safe to obey when they arrive. */
 
-import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadScenario } from '../../support/harness/scenario.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { perform, playOn } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
 import { play } from '../../support/reads/play.ts';
 
 const MAIL =
@@ -40,21 +42,27 @@ test('no failback is advised if nothing has moved', () =>
     'expect 0 mails of /proxwarden failback/',
   ]));
 
-test('a VM that has recovered on its second target is not called down again', () =>
-  play('vm-node-dies', [
-    (stage) => stage.inventory(`${loadScenario('vm-node-dies').inventory}${MAIL}`),
-    'cron',
-    'kill pve1',
-    'after /POST .nodes.pve2.qemu /: in 1s: kill the qmrestore of 1000201',
-    'cron 4',
-    'expect running home on pve3',
-    ({ mails }) => {
-      const first = mails.findIndex(({ subject, text }) => /home is up again/.test(subject + text));
-      const later = mails
-        .slice(first)
-        .map(({ subject }) => subject)
-        .join();
-      assert.match(later, /home requires action/);
-      assert.doesNotMatch(later, /home is down/);
-    },
-  ]));
+test('a VM that has recovered on its second target is not called down again', async () => {
+  const world = WorldFile.parse({
+    throughputMiB: 500,
+    storages: [
+      { id: 'local', type: 'lvmthin', content: ['rootdir', 'images'], sizeMiB: 400_000 },
+      { id: 'nas', type: 'pbs', content: ['backup'], shared: true, sizeMiB: 1_000_000 },
+    ],
+    containers: [{ vmid: 102, name: 'db', node: 'pve2', serves: ['tcp 10.0.0.102:5432'] }],
+    vms: [{ vmid: 201, name: 'home', node: 'pve1', diskMiB: 15_000, serves: ['http 10.0.0.201:8123'] }],
+    backups: [{ vmid: 201, age: '4h' }],
+  });
+  const stage = new Stage(world, { inventory: `${loadScenario('vm-node-dies').inventory}${MAIL}` });
+  await playOn(stage, () =>
+    perform(
+      stage,
+      'cron',
+      'kill pve1',
+      'after /POST .nodes.pve2.qemu /: in 10s: kill the qmrestore of 1000201',
+      'cron 4',
+      'expect running home on pve3',
+      'expect subjects pve1 is down | home is up again | home requires action',
+    ),
+  );
+});

@@ -3,6 +3,7 @@ import { test, type TestContext } from 'node:test';
 import { Dispatcher } from 'undici';
 import { createPveClient } from '../../../lib/pve/client.ts';
 import { isAlreadyExists } from '../../../lib/pve/http/failure.ts';
+import { identityOf } from '../../../lib/pve/http/login.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { InputError, PveError, type Outcome } from '../../../lib/util/errors.ts';
 import {
@@ -50,7 +51,6 @@ for (const [status, reason] of [
   [596, 'Connection timed out'],
   [403, 'Permission check failed'],
   [401, 'Authentication failed!'],
-  [502, 'Bad Gateway'],
 ] as const)
   test(`a ${status} response is not retried on another endpoint`, async (t) => {
     const first = await started(t, (_, response) => refuse(response, status, reason));
@@ -60,6 +60,23 @@ for (const [status, reason] of [
     assert.equal((await failure(api.version())).status, status);
     assert.deepEqual([first.seen.length, second.seen.length], [[500, 595, 596].includes(status) ? 2 : 1, 0]);
   });
+
+test("a read that gets a proxy's error continues at another endpoint", async (t) => {
+  const first = await started(t, (_, response) => refuse(response, 502, 'Bad Gateway'));
+  const second = await started(t, (_, response) => json(response, VERSION));
+  const api = client([first.endpoint, second.endpoint]);
+  t.after(() => api.close());
+  await api.version();
+  assert.deepEqual([first.seen.length, second.seen.length], [1, 1]);
+});
+
+test('the user of a token may be a mail address', () => {
+  assert.equal(
+    identityOf('home', { kind: 'token', token: 'anna@example.org@sso!cli=abc' }),
+    'anna@example.org@sso!cli',
+  );
+  assert.throws(() => identityOf('home', { kind: 'token', token: 'anna@example.org@!cli=abc' }));
+});
 
 for (const [reason, outcome, requests] of [
   ["Configuration file 'nodes/pve1/lxc/101.conf' does not exist", 'refused', 1],

@@ -127,7 +127,7 @@ test('nodes that have restarted share a title, except one whose return is report
   ]);
   assert.match(
     linesOf([...all, isBack]).join('\n'),
-    /^pve1 is back online \(\+1\)[^]* pve2 and pve3 have restarted/,
+    /^pve2 and pve3 have restarted unexpectedly \(\+1\)[^]* pve1 is back online/,
   );
 });
 
@@ -172,17 +172,14 @@ test('of a long error, only the advice moves to the first line', () => {
   assert.equal(linesOf([ended({ status: 'error', text })])[1], '→ Run `proxwarden check web`; then wait.');
 });
 
-test('the end of an alarm leads a message with a new warning', () => {
+test('a new warning leads a message with the end of an alarm', () => {
   const alarm: Alert = { key: 'boot-hold pve1', container: null, text: '' };
   const { notices } = reconcileAlerts(
     reconcileAlerts({}, [alarm], FOLD).ledger,
     [risk('backup', ['web'])],
     FOLD,
   );
-  assert.deepEqual(linesOf(notices).slice(0, 2), [
-    'the boot hold of pve1 has ended (+1)',
-    '→ no recent backup available for web: repair it.',
-  ]);
+  assert.deepEqual(linesOf(notices).slice(0, 2), ['no recent backup available for web (+1)', '→ Repair it.']);
 });
 
 test('a cancellation gives no advice beside the return of its node', () => {
