@@ -36,10 +36,11 @@ export const haRoutes: readonly Route[] = [
   },
 ];
 
-/** The lab has no stopped systemd units. */
-function unitState({ params }: Call): unknown {
+/** Only pvestatd can fail in the lab. */
+function unitState({ world, node, params }: Call): unknown {
   const service = params.must('service');
-  return { service, name: service, state: 'running', 'unit-state': 'enabled' };
+  const hasFailed = service === 'pvestatd' && world.storages.hung.statdCrashedAt.has(node);
+  return { service, name: service, state: hasFailed ? 'failed' : 'running', 'unit-state': 'enabled' };
 }
 
 /**

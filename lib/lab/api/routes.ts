@@ -21,7 +21,7 @@ import { nodeRoutes } from './node.ts';
 import { verify } from './params.ts';
 import type { Route } from './route.ts';
 import { backupJobRoutes } from './storage/backup-jobs.ts';
-import { accessedStorages, storageRoutes } from './storage/storage.ts';
+import { accessedStorages, delayOf, storageRoutes } from './storage/storage.ts';
 import { volumeRoutes } from './storage/volumes.ts';
 import { vzdumpRoutes } from './storage/vzdump.ts';
 import { taskRoutes } from './tasks.ts';
@@ -107,6 +107,9 @@ export function logIn(world: World, { method, path, given }: Request): unknown {
   return method === 'GET' ? null : world.auth.logIn(params);
 }
 
+/** pveproxy waits this long for a worker's response. */
+const PROXY_LIMIT_MS = 30_000;
+
 /**
  * Executes a request that reached `arrival`: checks the privileges, finds the target node, then validates the
  * parameters.
@@ -153,6 +156,10 @@ export async function carryOut(
     throw new ApiError(500, missingConfig(node, vmid, world.cfs.kindOf(vmid) ?? 'lxc'));
   const call = { world, caller, node, params };
   const { hung } = world.storages;
-  if (hung.blocks(node, accessedStorages(route.endpoint, call))) await hung.occupyWorker(node);
+  const accessed = accessedStorages(route.endpoint, call);
+  if (hung.blocks(node, accessed)) await hung.occupyWorker(node);
+  const delayMs = delayOf(route.endpoint, call, accessed);
+  if (delayMs > 0) await Promise.race([hung.occupyWorker(node, delayMs), world.core.sleep(PROXY_LIMIT_MS)]);
+  if (delayMs > PROXY_LIMIT_MS) throw new ApiError(596, 'Connection timed out', { body: 'empty' });
   return route.answer(call);
 }

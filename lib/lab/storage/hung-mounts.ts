@@ -1,4 +1,4 @@
-/** Mounts that block every access, and the API workers that wait for them (docs/dev/proxmox.md, “Hung storages”). */
+/** Mounts that block or delay access, and the API workers that wait for them (docs/dev/proxmox.md, “Hung storages”). */
 
 import type { Core } from '../core.ts';
 
@@ -19,6 +19,13 @@ interface Hang {
 export class HungMounts {
   readonly #core: Core;
   readonly #byNode = new Map<string, Hang>();
+  /** The nodes of the workers that wait for a slow share. */
+  readonly #delayed: string[] = [];
+  /** By storage: how long a listing of its backups takes, and the test of its connection. The statistics continue. */
+  readonly delays = new Map<string, { readonly listingMs?: number; readonly statusMs?: number }>();
+  /** By node: when its pvestatd crashed. systemd does not restart it. */
+  readonly statdCrashedAt = new Map<string, number>();
+  fewestFreeWorkers = API_WORKERS;
 
   constructor(core: Core) {
     this.#core = core;
@@ -44,16 +51,18 @@ export class HungMounts {
   /** The node has lost power, so its waiting requests are never carried out. */
   forget(node: string): void {
     this.#byNode.delete(node);
+    this.statdCrashedAt.delete(node);
   }
 
-  /** For how long the node's pvestatd has been blocked; null: it is not. */
+  /** For how long the node's pvestatd has been blocked or dead; null: it is not. */
   stalledMs(node: string): number | null {
-    const hang = this.#byNode.get(node);
-    return hang === undefined ? null : this.#core.since(hang.since);
+    const since = this.statdCrashedAt.get(node) ?? this.#byNode.get(node)?.since;
+    return since === undefined ? null : this.#core.since(since);
   }
 
   freeWorkers(node: string): number {
-    return Math.max(API_WORKERS - (this.#byNode.get(node)?.waiting.length ?? 0), 0);
+    const delayed = this.#delayed.filter((each) => each === node).length;
+    return Math.max(API_WORKERS - delayed - (this.#byNode.get(node)?.waiting.length ?? 0), 0);
   }
 
   /** A blocked worker cannot reap its tasks. The lab assumes that it has started all that were running then. */
@@ -73,8 +82,15 @@ export class HungMounts {
     return hung !== undefined && (storages === 'all' || storages.some((id) => hung.has(id)));
   }
 
-  /** Occupies a worker until the node's mounts are released, even after the client has gone. */
-  occupyWorker(node: string): Promise<void> {
-    return new Promise((resume) => this.#byNode.get(node)?.waiting.push({ since: this.#core.now(), resume }));
+  /** Occupies a worker, even after the client has gone: for `ms`, or until the node's mounts are released. */
+  async occupyWorker(node: string, ms?: number): Promise<void> {
+    this.fewestFreeWorkers = Math.min(this.fewestFreeWorkers, this.freeWorkers(node) - 1);
+    if (ms === undefined)
+      return new Promise((resume) =>
+        this.#byNode.get(node)?.waiting.push({ since: this.#core.now(), resume }),
+      );
+    this.#delayed.push(node);
+    await this.#core.sleep(ms);
+    this.#delayed.splice(this.#delayed.indexOf(node), 1);
   }
 }

@@ -34,6 +34,17 @@ export function accessedStorages(endpoint: string, { world, node, params }: Call
   );
 }
 
+/** How long slow shares delay a call. One about a single file is assumed to take a tenth of a listing. */
+export function delayOf(endpoint: string, { world, params }: Call, accessed: string[] | 'all'): number {
+  let ms = 0;
+  for (const [id, { listingMs = 0, statusMs = 0 }] of world.storages.hung.delays) {
+    if (accessed !== 'all' && !accessed.includes(id)) continue;
+    if (/\/(storage|status)$/.test(endpoint)) ms += statusMs;
+    else ms += params.text('content') === 'backup' ? listingMs : listingMs / 10;
+  }
+  return ms;
+}
+
 function readable(caller: Caller, id: string): boolean {
   return caller.mayAny(`/storage/${id}`, ['Datastore.Audit', 'Datastore.AllocateSpace']);
 }
