@@ -116,6 +116,10 @@ export function backupTable(rows: readonly BackupRow[], now: number, columns: nu
     columns,
     ['CREATED', 'FLAGS', 'VERIFIED', 'COPY', 'SIZE', lastToDrop, ...(columns < NARROW ? ['GUEST'] : [])],
   );
+  return withFootnotes(text, reasons, columns);
+}
+
+function withFootnotes(text: string, reasons: readonly string[], columns: number): string {
   const footnotes = reasons.map((reason, index) => wrapLines(oneLine(`[${index + 1}] ${reason}`), columns));
   return [text, ...footnotes].join('\n');
 }
@@ -140,19 +144,22 @@ export function pruneRow(
 }
 
 export function pruneTable(rows: readonly PruneRow[], columns: number): string {
-  return table(
-    ['GUEST', 'VOLID', 'CREATED', 'SIZE', 'ACTION', 'REASON'],
+  const isNarrow = columns < NARROW;
+  const reasons = isNarrow ? [...new Set(rows.map(({ why }) => why))] : [];
+  const text = table(
+    ['GUEST', 'VOLID', 'CREATED', 'SIZE', 'ACTION', ...(isNarrow ? [] : ['REASON'])],
     rows.map((row) => [
       row.container,
       row.volid,
       formatStamp(row.at).slice(0, -3),
       formatSize(row.size),
-      row.remove ? 'remove' : 'keep',
+      `${row.remove ? 'remove' : 'keep'}${isNarrow ? ` [${reasons.indexOf(row.why) + 1}]` : ''}`,
       row.why,
     ]),
     columns,
-    ['SIZE', 'CREATED'],
+    ['SIZE', 'CREATED', ...(isNarrow ? ['GUEST'] : [])],
   );
+  return withFootnotes(text, reasons, columns);
 }
 
 /** Lines about protected backups. They are never pruned, so show their size and how to unprotect them. */
