@@ -2,6 +2,7 @@
 // It imports no package, because it may have to install them first. `prepack` and `postpack` keep this step out of the
 // tarball's package.json: npm would warn about it at every installation.
 
+import './node-version.mjs';
 import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs';
 import { join, sep } from 'node:path';

@@ -12,21 +12,21 @@ import { inProcess } from '../support/e2e/in-process.ts';
 import { assertRefused, proxwarden, told, type Ran } from '../support/e2e/stage.ts';
 import { freeBase, tcp } from '../support/lab/sockets.ts';
 
-test('the demo fits 80 lines, shows the steps of both moves, and ends with the guest at home under its own vmid', async () => {
+test('the demo fits 80 lines, and shows the steps for a failed service and then for a failed node', async () => {
   const ran = await proxwarden(['demo'], { limitMs: 120_000 });
   assert.equal(ran.code, 0, told(ran));
   // A terminal draws the steps without their timestamps.
   const text = `${ran.stdout}${ran.stderr}`.replaceAll(
-    /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d db: (?!unhealthy|failover|failback)/gm,
+    /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d (?:db|web): (?!unhealthy|failover)/gm,
     '    ',
   );
   const rows = wrapLines(text.trimEnd(), 80, true).split('\n');
   assert.ok(rows.length <= 80, `${rows.length} rows:\n${rows.join('\n')}`);
-  assert.match(ran.stderr, /db: unhealthy \(3 of 3 failures\): node pve2 is offline/);
+  assert.match(ran.stderr, /db: unhealthy \(2 of 2 failures\): node pve2 is offline/);
   assert.match(ran.stderr, /db: failover done: db is running on pve1 as CT 1000103/);
   assert.doesNotMatch(ran.stderr, / is waiting: | pass {2}|op-\d/);
-  assert.equal(ran.stderr.match(/db: verify health: /g)?.length, 2);
-  assert.match(`${ran.stdout}${ran.stderr}`, /db is running on pve2 as CT 103;/);
+  assert.equal(ran.stderr.match(/: verify health: /g)?.length, 2);
+  assert.match(ran.stderr, /web: back up source: [^]*web is running on pve3 as CT 1000102[^]*db: unhealthy/);
   assert.match(ran.stdout, /No split-brain: no guest ever ran twice at the same time\./);
   // The next test runs these two commands.
   assert.match(ran.stdout, /lab up --background`,\s+then\s+`.*check --inventory inventory\/example`/);

@@ -1,4 +1,4 @@
-/** `proxwarden demo`: runs a failover and a failback in a temporary lab. */
+/** `proxwarden demo`: recovers a failed service and a failed node in a temporary lab. */
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ import { writeExample } from '../control/inventory.ts';
 import { DEFAULT_TOPOLOGY } from '../control/topology.ts';
 import { EXAMPLE } from './lab.ts';
 
-/** How much faster than a real cluster the lab runs here: corosync's 8 s become 1 s, a boot 1.5 s. */
+/** How much faster than a real cluster the lab runs here: corosync's 8 s become 1 s. */
 const SPEED = 8;
 /**
  * A request to a failed node takes several seconds, and runs more than three intervals apart would not count as
@@ -22,6 +22,8 @@ const SPEED = 8;
 const INTERVAL_SECONDS = 4;
 /** The node that fails, and its only guest. */
 const [NODE, GUEST] = ['pve2', 'db'];
+/** The guest whose service fails, and its node. */
+const [SERVICE, SERVICE_NODE] = ['web', 'pve1'];
 
 /** `root` is the package directory, which contains the example inventory. */
 export async function runDemo(invocation: Invocation, commands: Commands, root: string): Promise<ExitCode> {
@@ -43,7 +45,7 @@ interface Stage {
   readonly commands: Commands;
 }
 
-/** The story fits 80 lines. So one guest fails, and only its two moves are shown step by step. */
+/** The story fits 80 lines. So one guest fails at a time, and only the two moves are shown step by step. */
 async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
   const { io, runtime, signal } = stage.invocation;
   const scene = (text: string): void =>
@@ -53,21 +55,21 @@ async function tellStory({ lab }: RunningLab, stage: Stage): Promise<ExitCode> {
   scene('A simulated cluster: three nodes, four containers and one VM');
   await run('check-and-failover', EXIT.ok);
 
-  scene(`${NODE} loses power. After three failed polls, ${GUEST} is failed over`);
-  lab.kill(NODE);
-  await runtime.clock.sleep(10_000 / SPEED, signal);
-  for (let failures = 1; failures < 3; failures += 1) {
+  const recover = async (): Promise<void> => {
     await run('check-and-failover', EXIT.unhealthy);
     await runtime.clock.sleep(INTERVAL_SECONDS * 600, signal);
-  }
-  await runCommand(stage, 'check-and-failover', EXIT.ok, 'steps');
+    await runCommand(stage, 'check-and-failover', EXIT.ok, 'steps');
+  };
 
-  scene(`${NODE} is repaired. Its old ${GUEST} stays stopped until the failback`);
-  lab.revive(NODE);
-  await waitUntil(stage.invocation, () => lab.status().nodes.every((n) => n.api));
-  await runtime.clock.sleep(14_000 / SPEED, signal);
-  await run('check-and-failover', EXIT.ok);
-  await runCommand(stage, `failback ${GUEST} --original-vmid --yes`, EXIT.ok, 'steps');
+  scene(`The service of ${SERVICE} fails. The guest is backed up and restored elsewhere`);
+  lab.breakService(SERVICE, SERVICE_NODE);
+  await runtime.clock.sleep(INTERVAL_SECONDS * 500, signal);
+  await recover();
+
+  scene(`${NODE} loses power. It is fenced, and ${GUEST} is restored from its last backup`);
+  lab.kill(NODE);
+  await runtime.clock.sleep(10_000 / SPEED, signal);
+  await recover();
 
   const { violations } = lab;
   io.out(
@@ -103,15 +105,6 @@ async function runCommand(
     throw new FailedError(`the demo failed: \`${line}\` exited with ${code} instead of ${wanted}`);
 }
 
-async function waitUntil({ runtime, signal }: Invocation, done: () => boolean): Promise<void> {
-  const until = runtime.clock.now() + 30_000;
-  while (!done()) {
-    if (runtime.clock.now() > until)
-      throw new FailedError('the demo failed: the node did not come back online');
-    await runtime.clock.sleep(100, signal);
-  }
-}
-
 /** Starts the lab at the first base whose ports are all free. The ports are below the system's ephemeral range. */
 async function startLab(dir: string, root: string, { runtime }: Invocation): Promise<RunningLab> {
   const first = Number.parseInt(runtime.randomHex(2), 16);
@@ -121,7 +114,11 @@ async function startLab(dir: string, root: string, { runtime }: Invocation): Pro
     const file = join(dir, 'home.yaml');
     writeFileSync(
       file,
-      readFileSync(file, 'utf8').replace('interval: 10s', `interval: ${INTERVAL_SECONDS}s`),
+      readFileSync(file, 'utf8')
+        .replace('interval: 10s', `interval: ${INTERVAL_SECONDS}s`)
+        .replace('failureThreshold: 3', 'failureThreshold: 2')
+        // A restart that does not help would take two minutes.
+        .replace('    auto: true', '    restart: 0\n    auto: true'),
     );
     try {
       return await labUp({ dir, speed: SPEED, portBase });

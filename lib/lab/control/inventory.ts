@@ -1,6 +1,6 @@
 /** The lab's inventory directory: an existing one is used unchanged, a new one is generated from the example. */
 
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createDirectory } from '../../util/directory.ts';
 import { errnoOf, InputError, messageOf } from '../../util/errors.ts';
@@ -25,6 +25,8 @@ export interface LabSettings {
 export function writeExample({ dir, portBase, shape }: LabSettings, root: string): void {
   createDirectory(dir);
   cpSync(join(root, 'inventory', 'example', 'hooks'), join(dir, 'hooks'), { recursive: true });
+  // An archive or a Windows drive may have changed the modes.
+  for (const name of ['.', ...readdirSync(join(dir, 'hooks'))]) chmodSync(join(dir, 'hooks', name), 0o755);
   const files = shape.standalone ? nodeNames(shape) : [undefined];
   for (const alone of files)
     writeFileSync(join(dir, `${alone ?? 'home'}.yaml`), exampleInventory(portBase, shape, alone));
