@@ -12,23 +12,24 @@ const MS = { ms: 1, s: 1000, m: MINUTE_MS, h: HOUR_MS, d: DAY_MS } as const;
 const LONGEST_MS = 3650 * MS.d;
 
 /** The pattern of `parseDuration`, for the JSON Schema. */
-export const DURATION_PATTERN = '^[0-9]+(ms|s|m|h|d)$';
+export const DURATION_PATTERN = '^([0-9]+([.][0-9]+)?(ms|s|m|h|d))+$';
 
 function has<T extends object>(table: T, key: string | undefined): key is keyof T & string {
   return key !== undefined && Object.hasOwn(table, key);
 }
 
 /**
- * `500ms`, `90s`, `15m`, `24h` or `7d` as milliseconds. Throws InputError for anything else, a missing unit included.
+ * `500ms`, `90s`, `1m30s`, `1.5h` or `7d` as milliseconds. Throws InputError for anything else, a missing unit included.
  */
 export function parseDuration(text: string): number {
-  const [, digits, unit] = /^(\d+)([a-z]+)$/.exec(text) ?? [];
-  if (digits === undefined || !has(MS, unit)) {
+  if (!new RegExp(DURATION_PATTERN).test(text)) {
     throw new InputError('is not a duration', {
-      hint: 'use a whole number with a unit, such as 500ms, 90s, 15m, 24h, 7d',
+      hint: 'use a number with a unit, such as 500ms, 90s, 1m30s, 24h, 7d',
     });
   }
-  const ms = Number(digits) * MS[unit];
+  let ms = 0;
+  for (const [, amount, unit] of text.matchAll(/([\d.]+)([a-z]+)/g))
+    if (has(MS, unit)) ms += Math.round(Number(amount) * MS[unit]);
   if (ms > LONGEST_MS) throw new InputError('is longer than ten years', { hint: 'use a shorter duration' });
   return ms;
 }

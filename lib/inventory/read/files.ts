@@ -172,7 +172,7 @@ export function isInventoryFile(name: string): boolean {
 /**
  * Reads the text of a regular file, or returns the problem with it. It doesn't follow links and doesn't wait for pipes.
  */
-function readSmallFile(path: string): string | { message: string; fix: string } {
+export function readSmallFile(path: string): string | { message: string; fix: string } {
   let bytes: Uint8Array = new Uint8Array();
   try {
     ({ bytes } = readRegularFile(path, { most: MAX_FILE_BYTES, follow: false }));

@@ -3,6 +3,7 @@
  * against the other files, and the user gets all problems of all files at once.
  */
 
+import { shellWord } from '../../util/text.ts';
 import { formatPath, type YamlPath, type InventoryProblem } from '../problems.ts';
 import { InventoryFile, type InventoryFileInput } from '../schema/file.ts';
 import { findLiteralSecrets } from './literal-secrets.ts';
@@ -29,6 +30,11 @@ export function parseInventoryFile(
   yaml: YamlFile,
   data: JsonMap,
 ): { part: ParsedFile | undefined; problems: InventoryProblem[] } {
+  if (!('cluster' in data) && isJsonMap(data['proxmox'])) {
+    const message = 'is a configuration of ProxWarden in Go, not an inventory';
+    const fix = `convert it with \`proxwarden import ${shellWord(file)}\`, and keep it outside the inventory`;
+    return { part: undefined, problems: [{ file, line: 0, col: 0, path: '', message, fix }] };
+  }
   const rest = structuredClone(data);
   const broken: YamlPath[] = [];
   let findings: SchemaFinding[] = [];

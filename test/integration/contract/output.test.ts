@@ -135,6 +135,14 @@ async function keysOfRealRuns(t: TestContext): Promise<string[]> {
   const folders = ['--inventory', resolve('inventory/example'), '--state', stage.state];
   const outputs = {
     lab: await inProcess(['lab', 'status', '--inventory', stage.dir, '--json']),
+    import: await inProcess([
+      'import',
+      resolve('test/support/inventory/go-config.yaml'),
+      '--dry-run',
+      '--json',
+      '--inventory',
+      `${stage.folder}/new`,
+    ]),
     sync: await inProcess(['sync', '--inventory', repository(t).dir, '--json']),
     install: await inProcess(['install', ...dir, ...folders, '--user', userInfo().username]),
     uninstall: await inProcess(['uninstall', ...dir]),

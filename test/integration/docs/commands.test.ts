@@ -18,6 +18,7 @@ const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   script: 'e2e/steps-script',
   lab: 'e2e/lab-and-demo',
   init: 'e2e/init',
+  import: 'e2e/import',
   doctor: 'e2e/doctor',
   report: 'e2e/doctor',
   sync: 'e2e/sync',
