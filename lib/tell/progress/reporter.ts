@@ -11,7 +11,7 @@ import { oneLine } from '../../util/text.ts';
 import { formatStamp } from '../../util/units.ts';
 import { toJson } from '../formats/json.ts';
 import { wrapLines } from '../formats/wrap.ts';
-import { formatEvent } from './format.ts';
+import { formatEvent, SEE_ABOVE } from './format.ts';
 import { githubActionsReporter } from './github-actions.ts';
 import { logStepsReporter, OutputQueue } from './log-steps.ts';
 
@@ -35,7 +35,6 @@ export interface ReporterOptions {
   readonly brief?: boolean;
 }
 
-const SEE_ABOVE = 'see above';
 const RANK = { error: 0, warn: 1, info: 2, debug: 3 } as const;
 /** In a log, a step's progress is first shown after this time. The interval then doubles. */
 const PROGRESS_FIRST_MS = 10_000;

@@ -184,7 +184,7 @@ test('without --verbose, a finished operation of several keeps only its warnings
     '  ✖ restore: disk full',
     '  ✔ roll back copy [1 s]: restored',
   ]);
-  assert.deepEqual(lines, ['web: failover failed: see above', 'dns: failover done: it runs']);
+  assert.deepEqual(lines, ['web: failover failed', 'dns: failover done: it runs']);
 });
 
 test('an operation that starts after all others have ended gets a new list', async () => {

@@ -105,6 +105,15 @@ test('the end of an operation does not repeat why its step failed', () => {
   assert.match(lines[1] ?? '', /dns: op-1 failed: see above$/);
 });
 
+test('the default output words a start and an error as sentences', () => {
+  const { reporter, lines } = recorder({ brief: true });
+  reporter.report({ ...EVENTS['operation-started'], of: 'start' });
+  reporter.report(EVENTS['step-failed']);
+  reporter.report({ ...EVENTS['operation-ended'], status: 'error' });
+  assert.match(lines[0] ?? '', /dns: starting$/);
+  assert.match(lines[2] ?? '', /dns: failover failed$/);
+});
+
 test('the end of an operation does not repeat why its rollback failed, but keeps new information', () => {
   const { reporter, lines } = recorder();
   const failed = EVENTS['step-failed'];
