@@ -22,6 +22,8 @@ export interface ObserveInput {
   readonly only?: ReadonlySet<string> | undefined;
   /** Guests that are read in full (details, backups), regardless of their check results. */
   readonly focus?: ReadonlySet<string> | undefined;
+  /** Guests that an operation is moving or restarting. It reads the backups that it needs. */
+  readonly busy?: ReadonlySet<string> | undefined;
   /** Nodes that may have a copy that is no longer in any list. Their fences are read as well. */
   readonly suspects?: readonly { readonly cluster: string; readonly node: string }[] | undefined;
   /** false: skips backups, which take a while to read. Default true. */

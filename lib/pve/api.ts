@@ -184,7 +184,8 @@ export interface PveReads {
   nodePowerTasks(node: string, options?: CallOptions): Promise<PowerTask[]>;
   /** Running tasks of a type (null: any type) on a node, for any guest. A job of several guests names none. */
   runningTasks(node: string, type: string | null, options?: CallOptions): Promise<TaskListEntry[]>;
-  close(): Promise<void>;
+  /** With `patience`, waits up to 30 s for the calls that still occupy an API worker, unless that signal aborts. */
+  close(patience?: AbortSignal): Promise<void>;
 }
 
 /** All calls. Writes go to the endpoint that `useEndpoint` has chosen, and throw PveError. */

@@ -37,6 +37,8 @@ export interface PveClientOptions {
   readonly runtime: Pick<Runtime, 'clock' | 'dispatcher'>;
   /** Shares the unanswered calls with other runs. */
   readonly lostCalls?: LostCalls | undefined;
+  /** The storages that a failover may need. Default: all that allow backups. */
+  readonly backupStorages?: ReadonlySet<string> | undefined;
 }
 
 /**
@@ -53,7 +55,19 @@ export function createPveClient(options: PveClientOptions): PveApi {
   const login = createLogin(credentials, { cluster, transport, timeoutMs, clock });
   const relays = createRelays(login.send, clock);
   const lacksStatistics = (node: string): boolean => kinds.lacksStatistics(node);
-  const guard = new WorkerGuard({ send: relays.send, clock, timeoutMs, who, lacksStatistics, lostCalls });
+  const backupStoragesOn = (name: string): string[] =>
+    (kinds.last()?.storages ?? []).flatMap(({ node, storage, content }) =>
+      node === name && (options.backupStorages?.has(storage) ?? content.includes('backup')) ? storage : [],
+    );
+  const guard = new WorkerGuard({
+    send: relays.send,
+    clock,
+    timeoutMs,
+    who,
+    lacksStatistics,
+    backupStoragesOn,
+    lostCalls,
+  });
   const rotation = createRotation({ cluster, endpoints, send: guard.send, clock });
   const { read } = rotation;
   const presence = new GuestPresence(clock);
@@ -96,8 +110,8 @@ export function createPveClient(options: PveClientOptions): PveApi {
     ...tasks,
     ...powerTaskMethods(rotation, { self: who, alone, clock }),
     ...storages,
-    async close() {
-      await guard.close();
+    async close(patience) {
+      await guard.close(patience);
       login.close();
       await transport.close();
     },

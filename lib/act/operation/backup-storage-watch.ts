@@ -26,7 +26,7 @@ export function watchBackupStorage(
   async function ask(): Promise<void> {
     const begun = clock.now();
     try {
-      await apis.get(cluster)?.backups(node, storage, { signal });
+      await apis.get(cluster)?.activateStorage(node, storage, { signal, isCostly: true });
       if (isReported) warn(`${storage} responds again; the restore continues`);
       silentSince = null;
       isReported = false;

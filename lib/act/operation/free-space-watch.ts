@@ -22,7 +22,8 @@ const FASTEST_BYTES_PER_MS = (5 * 1024 ** 3) / 1000;
 const POLL_MIN_MS = 100;
 const POLL_MAX_MS = 10_000;
 const RETRY_MS = 1_000;
-const READ_TIMEOUT_MS = 10_000;
+/** A stop must come this many reads before the storage is full, since each result may be as old as its read took. */
+const READS_AHEAD = 3;
 /** A storage whose status is unreadable for this long is reported. */
 const UNREADABLE_REPORT_MS = 10_000;
 /** LVM reports a pool's usage in increments of this fraction. */
@@ -79,7 +80,7 @@ class FreeSpaceWatch {
   readonly #restore: Restore;
   readonly #storage: string;
   readonly #reported = new Set<'unread' | 'unstoppable' | 'full'>();
-  #last: StorageStatus | null = null;
+  #last: (StorageStatus & { readonly at: number }) | null = null;
 
   constructor(context: OperationContext, restore: Restore, storage: string) {
     this.#context = context;
@@ -96,11 +97,8 @@ class FreeSpaceWatch {
       while (this.#last?.type !== 'lvm') {
         let pauseMs = RETRY_MS;
         try {
-          const status = await api.storageStatus(task.node, this.#storage, {
-            signal,
-            timeoutMs: READ_TIMEOUT_MS,
-          });
-          pauseMs = await this.#judge(status);
+          const sentAt = clock.now();
+          pauseMs = await this.#judge(await api.storageStatus(task.node, this.#storage, { signal }), sentAt);
           readAt = clock.now() + pauseMs;
         } catch (error) {
           rethrowUnlessRequestFailed(error, signal);
@@ -136,14 +134,16 @@ class FreeSpaceWatch {
   }
 
   /** Acts on a status, and returns the time until the next read. */
-  async #judge(status: StorageStatus | null): Promise<number> {
+  async #judge(status: StorageStatus | null, sentAt: number): Promise<number> {
     if (status === null) return RETRY_MS;
     const before = this.#last;
-    this.#last = status;
+    const at = this.#context.runtime.clock.now();
+    this.#last = { ...status, at };
     if (status.type === 'lvm') return 0;
     const free = freeBytes(status);
     const isFull = free <= status.total * PRECISION;
-    const margin = free - abortThreshold(status);
+    const bytesPerMs = before === null ? 0 : (freeBytes(before) - free) / Math.max(at - before.at, 1);
+    const margin = free - Math.max(abortThreshold(status), READS_AHEAD * (at - sentAt) * bytesPerMs);
     if (isFull) this.#alert('filled up');
     // A restore whose disks were reserved at its start takes no more space.
     if (isFull || (margin < 0 && before !== null && free < freeBytes(before))) await this.#stop(free);

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { movedEndpoints } from '../../decide/nodes/moved-endpoints.ts';
 import { readSecret } from '../../inventory/secrets.ts';
 import { newTokenCommand } from '../../model/cluster/token-advice.ts';
+import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
 import type { Cluster, Inventory } from '../../model/inventory/inventory.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { withPresentNames } from '../../observe/present-names.ts';
@@ -31,10 +32,16 @@ export async function connectClusters(
   for (const cluster of Object.values(inventory.clusters).map((each) =>
     withMovedEndpoints(inventory, each),
   )) {
+    const storages = Object.values(inventory.guests).flatMap((guest) =>
+      backupStoragesIn(guest, cluster.name),
+    );
     try {
       apis.set(
         cluster.name,
-        withPresentNames((await connectCluster(cluster, { runtime }, stateDir)).api, inventory),
+        withPresentNames(
+          (await connectCluster(cluster, { runtime }, stateDir, new Set(storages))).api,
+          inventory,
+        ),
       );
     } catch (error) {
       if (!(error instanceof InputError)) throw error;
@@ -70,6 +77,7 @@ export async function connectCluster(
   cluster: Cluster,
   { runtime }: Pick<Invocation, 'runtime'>,
   stateDir?: string,
+  backupStorages?: ReadonlySet<string>,
 ): Promise<{ readonly api: PveApi; readonly tokenId: string }> {
   const { name, endpoints, tls, timeoutMs } = cluster;
   const ifLost = await lostTokenAdvice(cluster, runtime);
@@ -80,7 +88,16 @@ export async function connectCluster(
   const lostCalls = stateDir === undefined ? undefined : openLostCalls(stateDir, name, runtime.clock);
   return {
     tokenId: identityOf(name, credentials),
-    api: createPveClient({ cluster: name, endpoints, credentials, tls, timeoutMs, runtime, lostCalls }),
+    api: createPveClient({
+      cluster: name,
+      endpoints,
+      credentials,
+      tls,
+      timeoutMs,
+      runtime,
+      lostCalls,
+      backupStorages,
+    }),
   };
 }
 

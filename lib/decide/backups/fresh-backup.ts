@@ -39,11 +39,21 @@ export function planFreshBackup(
   targets: readonly Target[],
   writer: Writer,
 ): { gate: Gate; storage: string } {
+  // The new backup is found by a listing, and by then the source is stopped.
+  const unlessUnlisted = (gate: Gate, id: string): Gate => {
+    const failed = observation.unlisted?.find(
+      ({ cluster, storage }) => cluster === current.cluster && storage === id,
+    );
+    return gate.ok && failed !== undefined ? unreadableListGate(failed.why) : gate;
+  };
   const planFor = (storage: string): { gate: Gate; storage: string } => ({
     storage,
     gate:
       refusedReadGate(observation.backups, storage, current) ??
-      freshBackupGate(view, guest, storage, current, observation.backups, { record, writer }),
+      unlessUnlisted(
+        freshBackupGate(view, guest, storage, current, observation.backups, { record, writer }),
+        storage,
+      ),
   });
   const [first = ''] = backupStoragesIn(guest, current.cluster);
   if (!hasSeveralStorages(guest)) {
@@ -58,6 +68,10 @@ export function planFreshBackup(
     `compare backup.storage with \`pvesm status\` on ${current.node}`,
   );
   return plans.find((plan) => plan.gate.ok) ?? plans[0] ?? { gate, storage: first };
+}
+
+export function unreadableListGate(why: string): Gate {
+  return fail('backup', `cannot list the backups (${why})`, 'make the backup storage available again');
 }
 
 /** A restore begins by reading the config in its backup, and by then the source is stopped. */

@@ -11,6 +11,8 @@ export const LostCall = z.object({
   sentAt: z.number(),
   /** While the call is still open, the time of its timeout. */
   lostAt: z.number(),
+  /** It had no response for as long as Proxmox VE waits. Otherwise its caller has only given up. */
+  isHung: z.literal(true).optional(),
 });
 export type LostCall = z.infer<typeof LostCall>;
 

@@ -8,6 +8,7 @@ import type { Target } from '../../model/inventory/inventory.ts';
 import { HOUR_MS } from '../../util/units.ts';
 import { readBackupLocks } from '../backups/backup-locks.ts';
 import { withDueBackups } from '../backups/due-backups.ts';
+import { needsBackups } from '../backups/listing-need.ts';
 import { readRunningBackups } from '../backups/running-backups.ts';
 import type { ObserveInput } from '../input.ts';
 import { readFences } from '../nodes/fences.ts';
@@ -46,7 +47,6 @@ export async function withDetails(
       ? withPlannedGuests(view, plan, d)
       : withPlannedReads(view, plan, input, d),
   );
-  // Guests that turn out to be stopped manually, or inconclusive, need no backups, but reading them does no harm.
   if (input.backups === false || due.length === 0) return observation;
   const assessments = plan.assessments.filter(({ guest }) => due.includes(guest));
   const addressed = await mapViews(observation, deps, async (view, d) =>
@@ -56,7 +56,8 @@ export async function withDetails(
       await readOfflineMacs(view, due, { observation, state }, d),
     ),
   );
-  const listed = await withDueBackups(input, addressed, due);
+  const toList = assessments.flatMap((each) => (needsBackups(each, observation, input) ? each.guest : []));
+  const listed = await withDueBackups(input, addressed, toList);
   const settings = assessments.flatMap((assessment) => settingsToLookUp(assessment, listed, state));
   return mapViews(listed, deps, async (view, d) => {
     if (view.via === null) return view;

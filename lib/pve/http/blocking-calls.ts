@@ -7,6 +7,11 @@ import type { LostCall } from '../../model/cluster/lost-call.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { Call } from './transport.ts';
 
+/** pveproxy ends a call after this time. Until then, a call is only slow. */
+export const PROXY_LIMIT_MS = 30_000;
+/** The time for a call that should get all of that, including its way to the node. */
+export const PATIENT_MS = PROXY_LIMIT_MS + 1_000;
+
 const ALL_STORAGES = 'all storages';
 const ALL_CONTAINERS = 'all containers';
 
@@ -27,7 +32,7 @@ export function blockingOf({ method, path, params = {}, node, activates }: Call)
       return {
         node,
         kind: 'sizes',
-        subject: 'storage sizes by content',
+        subject: `the storages for ${String(params['content'])}`,
         includes: activates?.map(ofStorage),
       };
     return part === 'status'
@@ -49,6 +54,11 @@ export function blockingOf({ method, path, params = {}, node, activates }: Call)
 
 export function isAboutContainer({ subject, vmid }: Pick<LostCall, 'subject' | 'vmid'>): boolean {
   return vmid !== undefined || subject === ALL_CONTAINERS;
+}
+
+/** The storage whose files the call waits for. */
+export function storageIn({ subject }: Pick<LostCall, 'subject'>): string | undefined {
+  return /^storage (\S+)$/.exec(subject)?.[1];
 }
 
 /** Whether the call waits for everything that the lost one waits for. */

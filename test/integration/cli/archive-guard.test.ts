@@ -7,7 +7,7 @@ import { LOCAL, LVM, NAS } from './init-node-stage.ts';
 
 const NO_SHELL = 'always /SHELL read-space/ answers nothing';
 /** As while any storage of the node hangs. */
-const SLOW_API = '999 times /GET .*storage.*status/ waits 7s';
+const SLOW_API = '999 times /GET .nodes.*storage[? ]/ waits 7s';
 
 async function homeOf(t: TestContext, used = 1) {
   const home = await archiveHome(t, {
@@ -185,7 +185,7 @@ for (const [when, ...faults] of [
 
 for (const [when, ...faults] of [
   ['the API is slow', SLOW_API],
-  ['the API fails', 'always /GET .*pve1.storage.*status/ answers 500 timeout'],
+  ['the API fails', 'always /GET .*pve1.storage[? ]/ answers 500 timeout'],
   [
     'the API is slow, and the shell fails once',
     SLOW_API,
@@ -210,7 +210,7 @@ test('a night yields its backups while another storage blocks the node’s repor
   assert.deepEqual([home.keepers('cloud'), home.keepers('wiki')], [['pve2'], ['pve2']]);
   await home.steps('expect at most 99999 reads', 'on pve1: run backup wiki', 'expect exit 0');
   // Each would block one of the node's three API workers.
-  await home.steps('expect no reads of /pve1.storage.*status/');
+  await home.steps('expect no reads of /pve1.storage[? ]/');
   const bytes = storages.usage(storages.demand('local-lvm', 'pve1'), 'pve1').avail - 2 ** 32;
   storages.partialArchives.add({ storage: 'local-lvm', node: 'pve1', since: 0, bytes: () => bytes });
   assert.match((await home.run('backup cloud')).text, /does not fit on local-lvm \(the thin pool/);
@@ -230,7 +230,7 @@ for (const [how, ms] of [
           throw error;
         }),
     });
-    await home.steps(NO_SHELL, 'after /POST .*vzdump/: always /GET .*storage.*status/ answers 500 timeout');
+    await home.steps(NO_SHELL, 'after /POST .*vzdump/: always /GET .nodes.*storage[? ]/ answers 500 timeout');
     const { text } = await home.run('backup cloud');
     assert.match(text, /was stopped: the free space of proxwarden-pve1 cannot be read/);
     assert.doesNotMatch(text, /crashed|manually/);

@@ -54,8 +54,6 @@ export interface ExamineInput {
   readonly only?: ReadonlySet<string> | undefined;
 }
 
-const READ_TIMEOUT_MS = 10_000;
-
 export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
   const { inventory, state, runner, signal } = input;
   const access = new Map(
@@ -101,7 +99,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       const wanted = new Map(
         selected.flatMap((c) => backupStoragesIn(c, name).map((id) => [id, c.vmid] as const)),
       );
-      const options = { signal, timeoutMs: READ_TIMEOUT_MS };
+      const options = { signal };
       const tested = withReadings(view, { fences }, await readStorageAccess(view, wanted, api, options));
       const running = await readRunningGuests(api, tested, options);
       const heldLocks = await readHeldLocks(api, tested, options);
@@ -190,10 +188,7 @@ async function clusterFacts(
   const { api, tokenId } = access;
   const { inspect } = api;
   const unread: string[] = [];
-  const options: CallOptions = {
-    signal: input.signal,
-    timeoutMs: Math.min(cluster.timeoutMs, READ_TIMEOUT_MS),
-  };
+  const options: CallOptions = { signal: input.signal };
   const seen = await Promise.all(
     api.endpoints.map(async (endpoint) => ({
       view: await api.endpointView(endpoint, options),
@@ -322,7 +317,7 @@ async function nodeFacts(
   read: <T>(what: string, call: Promise<T>) => Promise<T | null>,
 ): Promise<NodeFacts> {
   if (!online) return { name, ip, clockOffsetMs: null, version: null };
-  const options: CallOptions = { signal, timeoutMs: READ_TIMEOUT_MS };
+  const options: CallOptions = { signal };
   const clock = async (): Promise<number> => {
     const before = runtime.clock.now();
     const time = await api.inspect.nodeTime(name, options);

@@ -1,6 +1,10 @@
 /** A home whose guests `app0`, `app1`, … share pve1, and an owner who runs the commands that the alerts name. */
 
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseDocument } from 'yaml';
+import { loadInventory } from '../../../../lib/inventory/load.ts';
 import { withBlocks } from '../../../support/harness/inventory.ts';
 import { WorldFile } from '../../../support/harness/world.ts';
 import { LOG_LINES, SHOW } from '../../../support/switches.ts';
@@ -19,6 +23,8 @@ export interface Layout {
   readonly isFlat?: boolean;
   /** `app1`, `app3`, … are VMs. */
   readonly hasVms?: boolean;
+  /** Each of three nodes has a fence device, and automatic failover is on. */
+  readonly hasPlugs?: boolean;
   readonly hasQdevice?: boolean;
   readonly backupAge?: string;
   readonly shutdownSeconds?: number;
@@ -205,6 +211,17 @@ export function recoveryCommands(text: string): string[] {
   ];
 }
 
+async function addPlugs(home: SickHome): Promise<void> {
+  for (const { file } of Object.values(loadInventory(join(home.stage.folder, 'inventory')).clusters)) {
+    const inventory = parseDocument(readFileSync(file, 'utf8'));
+    inventory.set('nodes', parseDocument(withBlocks('nodes: $plugs\n')).get('nodes'));
+    inventory.set('canaries', ['ping:10.0.0.1', 'tcp:10.0.0.9:2049']);
+    inventory.setIn(['defaults', 'failover', 'auto'], true);
+    writeFileSync(file, String(inventory));
+  }
+  await home.minutes(1);
+}
+
 export async function inSickHome(layout: Layout, story: (home: SickHome) => Promise<void>): Promise<void> {
   const home = new SickHome(layout);
   const { stage } = home;
@@ -215,6 +232,7 @@ export async function inSickHome(layout: Layout, story: (home: SickHome) => Prom
       if (layout.isSparse !== true) home.service = 'check-and-failover --for 55s --quiet';
       await home.minutes(1);
     } else await home.init();
+    if (layout.hasPlugs === true) await addPlugs(home);
     for (const list of [home.inbox, home.stopped, home.harmed]) list.splice(0);
     await story(home);
   } catch (error) {

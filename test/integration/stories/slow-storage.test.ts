@@ -1,0 +1,106 @@
+/**
+ * Invariant 27 as a table: a slow or hung share is neither hammered nor banned.
+ *   SOAK=1 plays all rows, and ONLY those whose name matches that regular expression.
+ */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { inSickHome, type SickHome } from '../../faults/random/sick-node/home.ts';
+import { ONLY, SOAK } from '../../support/switches.ts';
+
+const NODES = ['pve1', 'pve2', 'pve3'];
+const BRIEF_MINUTES = 2;
+const LONG_MINUTES = 12;
+/** It shares no factor with the number of values in any column. */
+const SAMPLE_EVERY = 13;
+
+const FAULTS = {
+  'a crashed guest': (home) => home.step('crash 110'),
+  // The restart does not help, so a move follows.
+  'a dead service': (home) => home.step('break app0 on pve1'),
+  'a dead node': (home) => home.step('kill pve1'),
+} satisfies Record<string, (home: SickHome) => Promise<void>>;
+
+const ROWS = [2, 12, 25, 40, Infinity].flatMap((seconds) =>
+  [true, false].flatMap((isBrief) =>
+    ['nas', 'media'].flatMap((storage) =>
+      [true, false].flatMap((hasStatistics) =>
+        (['cron', 'init'] as const).flatMap((setup) =>
+          Object.entries(FAULTS).map(([fault, begin]) => ({
+            seconds,
+            isBrief,
+            storage,
+            hasStatistics,
+            setup,
+            fault,
+            begin,
+          })),
+        ),
+      ),
+    ),
+  ),
+);
+type Row = (typeof ROWS)[number];
+
+function nameOf({ seconds, isBrief, storage, hasStatistics, setup, fault }: Row): string {
+  const trouble = `${seconds === Infinity ? 'hangs' : `takes ${seconds} s`} ${isBrief ? 'briefly' : 'for long'}`;
+  return `${storage} ${trouble}, ${hasStatistics ? 'with' : 'without'} statistics, ${setup}, ${fault}`;
+}
+
+async function setDelay(home: SickHome, storage: string, seconds: number): Promise<void> {
+  if (seconds === Infinity) return home.step(...NODES.map((node) => `mount of ${storage} hangs on ${node}`));
+  await home.step(
+    `${storage === 'nas' ? 'listing' : 'status'} of ${storage} takes ${seconds}s`,
+    ...NODES.map((node) => `mounts of ${node} respond`),
+  );
+}
+
+/** Returns the time until the first start in place; null: there was none. */
+async function play(row: Row): Promise<number | null> {
+  const { seconds, isBrief, storage, hasStatistics, setup, begin } = row;
+  let startMs: number | null = null;
+  await inSickHome({ guests: 1, setup, hasPlugs: true }, async (home) => {
+    const { clock, lab } = home.stage;
+    const isUp = (): boolean => home.down.length === 0;
+    if (!hasStatistics) {
+      await home.step(...NODES.map((node) => `pvestatd of ${node} crashes`));
+      await clock.advance(300_000);
+      await home.minutes(1);
+    }
+    await setDelay(home, storage, seconds);
+    await begin(home);
+    const [since, starts] = [clock.now(), home.calls(/pve1.lxc.110.status.start/)];
+    lab.onChange(() => {
+      if (home.calls(/pve1.lxc.110.status.start/) > starts) startMs ??= clock.now() - since;
+    });
+    await home.minutes(isBrief ? BRIEF_MINUTES : LONG_MINUTES, isUp);
+    if (!isBrief && (seconds < 30 || storage === 'media')) assert.deepEqual(home.down, []);
+    await setDelay(home, storage, 0);
+    await home.minutes(5, isUp);
+    // Both calls that a node can spare are lost, and nothing shows that they have ended.
+    if (!isUp() && !hasStatistics && !isBrief) {
+      assert.match(home.inbox.map(({ text }) => text).join(), /withheld.*`systemctl restart pvestatd`/s);
+      await home.step(...NODES.map((node) => `pvestatd of ${node} restarts`));
+      await home.minutes(5, isUp);
+    }
+    assert.deepEqual([home.down, home.harmed, lab.storages.harmed], [[], [], []]);
+    assert.ok(lab.storages.hung.fewestFreeWorkers > 0, 'a node had no free API worker');
+  });
+  return startMs;
+}
+
+const usualStarts = new Map<string, number | null>();
+
+for (const [index, row] of ROWS.entries())
+  if (ONLY === undefined ? SOAK || index % SAMPLE_EVERY === 0 : new RegExp(ONLY).test(nameOf(row)))
+    test(nameOf(row), async () => {
+      const startMs = await play(row);
+      if (row.fault === 'a dead node') return;
+      const usual = { ...row, seconds: 0, isBrief: true, storage: 'nas', hasStatistics: true };
+      const usualMs = usualStarts.get(nameOf(usual)) ?? (await play(usual));
+      usualStarts.set(nameOf(usual), usualMs);
+      assert.ok(
+        startMs !== null && usualMs !== null && startMs <= usualMs + 30_000,
+        `started after ${startMs} ms instead of ${usualMs}`,
+      );
+    });
