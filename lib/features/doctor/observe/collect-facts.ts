@@ -3,6 +3,7 @@
 import { withStorageNodes } from '../../../decide/backups/job-coverage.ts';
 import { readPlugSettings } from '../../../fence/power-on-state.ts';
 import { verifiedHosts } from '../../../inventory/verified-hosts.ts';
+import type { ClusterView } from '../../../model/cluster/observation.ts';
 import { withReadings, withViews } from '../../../model/cluster/reading.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import type { PowerOnSetting } from '../../../model/inventory/fence.ts';
@@ -87,36 +88,24 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       }),
     ),
   ]);
+  const setups = Object.fromEntries(clusters.flat());
   const examined = await Promise.all(
     [...apis].map(async ([name, api]) => {
       const cluster = inventory.clusters[name];
       if (cluster === undefined) return [];
-      const deps = { api, cluster, runtime, signal };
-      const view = polled.clusters[name] ?? (await clusterView(deps));
-      // Also read the fences of online nodes: a plug that doesn't respond now won't respond when it is needed.
-      const fences = await readFences(view, Object.keys(cluster.nodes), state, deps);
-      const selected = Object.values(inventory.guests).filter((c) => only.has(c.name));
-      const wanted = new Map(
-        selected.flatMap((c) => backupStoragesIn(c, name).map((id) => [id, c.vmid] as const)),
-      );
-      const options = { signal };
-      const tested = withReadings(view, { fences }, await readStorageAccess(view, wanted, api, options));
-      const running = await readRunningGuests(api, tested, options);
-      const heldLocks = await readHeldLocks(api, tested, options);
-      const { nodes, jobs } = clusters.flat().find(([each]) => each === name)?.[1] ?? EMPTY_FACTS;
-      const archives = await readUsualArchiveFacts(input, tested, { api, nodes, runtime, signal });
-      const gaps = readGaps(api, tested);
-      // No failover depends on these reads, so their failure is no gap.
-      const standbyArchives = await readStandbyArchives(input, api, tested, jobs ?? []);
-      return [[name, { view: tested, ...running, heldLocks, archives, standbyArchives, gaps }] as const];
+      const view = polled.clusters[name] ?? (await clusterView({ api, cluster, runtime, signal }));
+      return [
+        [
+          name,
+          await examine({ ...input, runtime, only }, { api, cluster, view }, setups[name] ?? EMPTY_FACTS),
+        ] as const,
+      ];
     }),
   ).then((all) => new Map(all.flat()));
   const observation = withViews(polled, ...[...examined.values()].map(({ view }) => view));
   // After the checks and the fences, so that this machine has learned their MAC addresses.
   const secretHosts = readSecretHosts(inventory.notify, runtime.env);
-  const hosts = dependenciesOf(inventory, Object.fromEntries(clusters.flat()), secretHosts).map(
-    ({ host }) => host,
-  );
+  const hosts = dependenciesOf(inventory, setups, secretHosts).map(({ host }) => host);
   const routes = await readRoutes(hosts, runtime);
   return {
     at: runtime.clock.now(),
@@ -134,23 +123,50 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
       guests: [...examined.values()].flatMap(({ guests }) => guests),
     },
     clusters: Object.fromEntries(
-      clusters.flat().map(([name, facts]) => [
+      Object.entries(setups).map(([name, facts]) => [
         name,
-        {
-          ...facts,
-          gaps: examined.get(name)?.gaps,
-          standbyArchives: examined.get(name)?.standbyArchives,
-          heldLocks: examined.get(name)?.heldLocks,
-          archives: examined.get(name)?.archives,
-          unread: [
-            ...facts.unread,
-            ...(examined.get(name)?.unread ?? []),
-            ...(apis.get(name)?.skipped() ?? []),
-          ],
-        },
+        withExamination(facts, examined.get(name), apis.get(name)),
       ]),
     ),
   };
+}
+
+type Examination = Awaited<ReturnType<typeof readRunningGuests>> &
+  Pick<ClusterFacts, 'gaps' | 'standbyArchives' | 'heldLocks' | 'archives'> & { readonly view: ClusterView };
+
+/** Makes the reads that need a cluster's view: fences, storage access, running guests, locks and archives. */
+async function examine(
+  input: ExamineInput & { readonly only: ReadonlySet<string> },
+  {
+    api,
+    cluster,
+    view,
+  }: { readonly api: PveReads & GuestProbeApi; readonly cluster: Cluster; readonly view: ClusterView },
+  { nodes, jobs }: Pick<ClusterFacts, 'nodes' | 'jobs'>,
+): Promise<Examination> {
+  const { inventory, state, runtime, signal, only } = input;
+  const deps = { api, cluster, runtime, signal };
+  // Also read the fences of online nodes: a plug that doesn't respond now won't respond when it is needed.
+  const fences = await readFences(view, Object.keys(cluster.nodes), state, deps);
+  const selected = Object.values(inventory.guests).filter((c) => only.has(c.name));
+  const wanted = new Map(
+    selected.flatMap((c) => backupStoragesIn(c, cluster.name).map((id) => [id, c.vmid] as const)),
+  );
+  const options = { signal };
+  const tested = withReadings(view, { fences }, await readStorageAccess(view, wanted, api, options));
+  const running = await readRunningGuests(api, tested, options);
+  const heldLocks = await readHeldLocks(api, tested, options);
+  const archives = await readUsualArchiveFacts(input, tested, { api, nodes, runtime, signal });
+  const gaps = readGaps(api, tested);
+  // No failover depends on these reads, so their failure is no gap.
+  const standbyArchives = await readStandbyArchives(input, api, tested, jobs ?? []);
+  return { view: tested, ...running, heldLocks, archives, standbyArchives, gaps };
+}
+
+function withExamination(facts: ClusterFacts, examined?: Examination, api?: PveReads): ClusterFacts {
+  const { gaps, standbyArchives, heldLocks, archives } = examined ?? {};
+  const unread = [...facts.unread, ...(examined?.unread ?? []), ...(api?.skipped() ?? [])];
+  return { ...facts, gaps, standbyArchives, heldLocks, archives, unread };
 }
 
 /** The facts of a cluster that can't be queried. */
@@ -169,6 +185,7 @@ const EMPTY_FACTS = {
   unread: [],
 } as const satisfies Omit<ClusterFacts, 'endpoints'>;
 
+/** Reads a cluster's endpoints, and then its setup through the best of them. */
 async function clusterFacts(
   cluster: Cluster,
   access: ClusterAccess,
@@ -187,7 +204,6 @@ async function clusterFacts(
   }
   const { api, tokenId } = access;
   const { inspect } = api;
-  const unread: string[] = [];
   const options: CallOptions = { signal: input.signal };
   const seen = await Promise.all(
     api.endpoints.map(async (endpoint) => ({
@@ -215,9 +231,8 @@ async function clusterFacts(
     };
   }
   api.useEndpoint(chosen.view.endpoint);
-
-  /** Returns the result of `call`. If the request fails, records the reason and returns null. */
-  async function read<T>(what: string, call: Promise<T>): Promise<T | null> {
+  const unread: string[] = [];
+  const read: Read = async (what, call) => {
     try {
       return await call;
     } catch (error) {
@@ -225,78 +240,97 @@ async function clusterFacts(
       unread.push(`${what}: ${messageOf(error)}`);
       return null;
     }
-  }
+  };
+  const reading = { input, cluster, api, read, view: chosen.view };
+  const [credentials, nodes, settings] = await Promise.all([
+    readCredentials(reading, tokenId),
+    readNodes(
+      reading,
+      seen.map(({ view }) => view),
+    ),
+    readSettings(reading),
+  ]);
+  return { credentialProblem: null, tokenId, endpoints, ...credentials, ...nodes, ...settings, unread };
+}
 
+/** Returns the result of `call`. If the request fails, records the reason and returns null. */
+type Read = <T>(what: string, call: Promise<T>) => Promise<T | null>;
+
+interface SetupReading {
+  readonly input: ExamineInput;
+  readonly cluster: Cluster;
+  readonly api: PveReads;
+  readonly read: Read;
+  /** The view of the endpoint in use. */
+  readonly view: EndpointStatus;
+}
+
+type EndpointStatus = Awaited<ReturnType<PveReads['endpointView']>>;
+
+async function readCredentials(
+  { input, api: { inspect }, read }: SetupReading,
+  tokenId: string,
+): Promise<Pick<ClusterFacts, 'token' | 'tokenPolicy' | 'privileges' | 'tags'>> {
+  const options = { signal: input.signal };
   const [user = '', name = ''] = tokenId.split('!');
-  const standalone = chosen.view.standalone;
-  const [token, nodes, privileges, jobs, storages, votes, devices, replicated, tags, shells, waking, saved] =
-    await Promise.all([
-      // Some tokens may not read their own entry, which is not a finding.
-      name === '' ? null : orNull(inspect.token(user, name, options), options),
-      Promise.all(chosen.view.nodes.map((node) => nodeFacts(input, api, node, read))),
-      read('privileges', inspect.privileges(options)),
-      read('backup jobs', inspect.backupJobs(options)),
-      read('storages', inspect.storages(options)),
-      standalone ? {} : read('votes', inspect.votes(options)),
-      standalone
-        ? new Map()
-        : readQdeviceByNode(
-            api,
-            seen.map(({ view }) => view),
-            options,
-          ),
-      orNull(
-        readReplication(
-          api,
-          chosen.view.nodes.flatMap((node) => (node.online ? [node.name] : [])),
-          options,
-        ),
-        options,
-      ),
-      orNull(inspect.tagAccess(options), options),
-      checkRootShells({
-        cluster,
-        nodes: chosen.view.nodes
-          .filter((node) => node.online)
-          .map(({ name: node, ip }) => ({
-            name: node,
-            host: ip ?? hostIn(chosen.view.endpoint),
-          })),
-        runtime: input.runtime,
-        signal: input.signal,
-      }),
-      readPowerOnSettings(cluster, input),
-      lastBackupResults(
-        api,
-        chosen.view.nodes.flatMap((node) => (node.online ? [node.name] : [])),
-        options,
-      ),
-    ]);
+  const [token, privileges, tags] = await Promise.all([
+    // Some tokens may not read their own entry, which is not a finding.
+    name === '' ? null : orNull(inspect.token(user, name, options), options),
+    read('privileges', inspect.privileges(options)),
+    orNull(inspect.tagAccess(options), options),
+  ]);
+  const policies = token?.expires == null ? null : await orNull(inspect.policies(options), options);
+  return { token, tokenPolicy: policies?.token, privileges, tags };
+}
+
+async function readNodes(
+  { input, cluster, api, read, view }: SetupReading,
+  views: readonly EndpointStatus[],
+): Promise<Pick<ClusterFacts, 'nodes' | 'qdevice' | 'shells' | 'waking'>> {
+  const { runtime, signal } = input;
+  const hosts = view.nodes
+    .filter(({ online }) => online)
+    .map(({ name, ip }) => ({ name, host: ip ?? hostIn(view.endpoint) }));
+  const [nodes, devices, shells, waking] = await Promise.all([
+    Promise.all(view.nodes.map((node) => nodeFacts(input, api, node, read))),
+    view.standalone ? new Map() : readQdeviceByNode(api, views, { signal }),
+    checkRootShells({ cluster, nodes: hosts, runtime, signal }),
+    readPowerOnSettings(cluster, input),
+  ]);
+  return { nodes, ...summarizeQdevice(devices, shells), shells, waking };
+}
+
+async function readSettings({
+  input,
+  cluster,
+  api,
+  read,
+  view,
+}: SetupReading): Promise<
+  Pick<ClusterFacts, 'jobs' | 'storages' | 'votes' | 'replicated' | 'saved' | 'directories' | 'vnets'>
+> {
+  const options = { signal: input.signal };
+  const online = view.nodes.flatMap((node) => (node.online ? [node.name] : []));
+  const [jobs, storages, votes, replicated, saved] = await Promise.all([
+    read('backup jobs', api.inspect.backupJobs(options)),
+    read('storages', api.inspect.storages(options)),
+    view.standalone ? {} : read('votes', api.inspect.votes(options)),
+    orNull(readReplication(api, online, options), options),
+    lastBackupResults(api, online, options),
+  ]);
   const directories =
     input.access.size < 2
       ? null
       : await read('backup directories', backupDirectories(cluster.name, api, input.inventory, options));
+  const vnets = await orNull(api.survey.vnets(options), options);
   return {
-    credentialProblem: null,
-    tokenId,
-    token,
-    tokenPolicy:
-      token?.expires == null ? undefined : (await orNull(inspect.policies(options), options))?.token,
-    endpoints,
-    nodes,
-    privileges,
-    vnets: await orNull(api.survey.vnets(options), options),
     jobs: jobs && withStorageNodes(jobs, storages ?? []),
     storages,
     votes,
-    ...summarizeQdevice(devices, shells),
     ...(replicated ?? { replicated: null }),
-    tags,
-    shells,
-    waking,
     saved,
     directories,
-    unread,
+    vnets,
   };
 }
 
@@ -314,7 +348,7 @@ async function nodeFacts(
   { runtime, signal }: ExamineInput,
   api: PveReads,
   { name, ip, online }: { name: string; ip: string | null; online: boolean },
-  read: <T>(what: string, call: Promise<T>) => Promise<T | null>,
+  read: Read,
 ): Promise<NodeFacts> {
   if (!online) return { name, ip, clockOffsetMs: null, version: null };
   const options: CallOptions = { signal };
