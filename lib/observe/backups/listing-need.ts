@@ -22,7 +22,8 @@ export function needsBackups(
   const record = state.containers[guest.name];
   if (focus !== undefined || record === undefined || current === null) return true;
   const view = observation.clusters[current.cluster];
-  if (view === undefined || !isNodeOnline(view, current.node) || !apiResponds(view, current.node)) return true;
+  if (view === undefined || !isNodeOnline(view, current.node) || !apiResponds(view, current.node))
+    return true;
   if (outdatedCopy(observation, current) !== undefined) return true;
   if (guest.mode !== 'protect') return false;
   const now = runtime.clock.now();

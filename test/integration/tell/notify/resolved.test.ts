@@ -54,7 +54,7 @@ test('each alert of release 1eb28490 is resolved at normal priority with what is
       'Resolved: the inventory is valid',
     ],
   );
-  assert.match(notices[4]?.next ?? '', /`proxwarden failback /);
+  assert.equal(notices[4]?.next, undefined, 'no guest has left pve1');
 });
 
 test('a guest or node that was stopped or removed is not called up', () => {
