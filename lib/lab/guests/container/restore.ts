@@ -48,6 +48,10 @@ export async function runRestore(
     throw failed(`volume '${request.archive}' does not exist`);
   }
   const from = storages.demand(archive.storage, node);
+  if (!isPbs(from) && storages.isCut(from, node)) {
+    await rollback(world, request, old, pid);
+    throw failed(`storage '${from.id}' is not online`);
+  }
   const refused = isPbs(from)
     ? await storages.servers.readProblem(from, archive.vmid, storages.isCut(from, node))
     : null;

@@ -2,6 +2,7 @@ import type { Caller } from '../../api/access/auth.ts';
 import { ApiError, denied, parameterError } from '../../api/http.ts';
 import type { Params } from '../../api/params.ts';
 import { demandAllowedVmid } from '../../api/policies.ts';
+import { isPbs } from '../../storage/types.ts';
 import type { World } from '../../world.ts';
 import { changedConfig, netKeys, type GuestConfig } from '../config.ts';
 import { checkArchiveAccess, demandBridges, normalised, takenBy } from '../container/create.ts';
@@ -59,6 +60,9 @@ export function checkRestoreVm(world: World, caller: Caller, node: string, param
   const drive = [...given.keys()].toSorted().find((key) => isDrive(key) || key === 'cdrom');
   if (drive !== undefined) throw parameterError({ [drive]: "option conflicts with option 'archive'" });
   checkArchiveAccess(world, caller, node, vmid, archive, true);
+  const from = storages.find(archive.split(':')[0] ?? '');
+  if (from !== undefined && !isPbs(from) && storages.isCut(from, node))
+    throw new ApiError(500, `storage '${from.id}' is not online`);
   if (storages.archive(archive, node) === undefined)
     throw new ApiError(500, `volume '${archive}' does not exist`);
   for (const [key, value] of [...given].toSorted(([a], [b]) => (a < b ? -1 : 1)))
