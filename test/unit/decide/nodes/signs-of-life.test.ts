@@ -10,6 +10,32 @@ import { world } from '../../../support/decide/world.ts';
 
 const guest = containerOf({ failover: { vmids: [501, 502] } });
 
+for (const [status, isSign] of [
+  ['running', false],
+  ['stopped', true],
+] as const)
+  test(`an abandoned copy is ${isSign ? 'a' : 'no'} sign of life while the current one is ${status} elsewhere`, () => {
+    const { observation: seen } = world().dies('pve1');
+    const guests = [guestOf('pve1', 502), guestOf('pve2', 101, { status })];
+    const view = { ...(seen.clusters['home'] ?? assert.fail('no view')), guests };
+    const observation = { ...seen, clusters: { home: view }, probes: { dns: [probeOf('ok')] } };
+    const current = {
+      cluster: 'home',
+      node: 'pve2',
+      vmid: 101,
+      epoch: 0,
+      phase: 'original',
+      since: 0,
+      operation: null,
+    } as const;
+    const input = {
+      inventory: { guests: { dns: guest } },
+      observation,
+      state: { containers: { dns: { identity: null, current } } },
+    };
+    assert.equal(respondingGuestOn(input, view, 'pve1') !== null, isSign);
+  });
+
 for (const [what, listed, isSign] of [
   ['the original', guestOf('pve1', 101), true],
   ['a copy on a listed vmid', guestOf('pve1', 502), true],
