@@ -8,6 +8,7 @@ import { Autostart, FailoverAction, Copy } from './decision.ts';
 import { Revision } from './inventory/checkout.ts';
 import { Rehearsal } from './rehearsal.ts';
 import { StoredRemedies } from './remedy.ts';
+import { RepeatedStep } from './repeated-step.ts';
 
 /** The process that executes an operation. If it has exited, the next run resumes the operation. */
 export const Lease = z.object({
@@ -237,6 +238,11 @@ export const Operation = z.object({
     /** The copy that is started or restarted in place. */
     inPlace: Copy.nullable(),
     autostart: Autostart.optional(),
+    /** The guest is started before it has been reported as down. */
+    isEarly: z.literal(true).optional(),
+    repeats: RepeatedStep.optional(),
+    /** The operation follows such a failed step, of which an alert has informed the operator. */
+    isRepeat: z.literal(true).optional(),
     /** Why the operation is being rolled back; null: it is not. */
     undoing: RollbackCause.nullable(),
     /** Why the current attempt has failed, while its copy is being cleaned up; null: it hasn't failed. */
@@ -316,7 +322,7 @@ export type OperationKind = Stored['kind'];
 interface OwnFields {
   failover: 'failback' | 'vmidObstacle' | 'archive';
   backup: 'routine';
-  start: 'autostart';
+  start: 'autostart' | 'isEarly';
   drill: 'drill' | 'standbyOf' | 'apart';
   standby: 'old';
   rehearsal: 'rehearsal';

@@ -14,7 +14,7 @@ import { assertArchiveFits } from '../operation/reserve.ts';
 import { runStep, type OperationContext, quorateApi } from '../operation/steps.ts';
 import { assertMayPull, copyingAdvice } from './copy-archive.ts';
 import { storageOfMove } from './destination.ts';
-import { fallsBack, withLastBackupAdvice } from './last-backup-advice.ts';
+import { fallbackAfter, withLastBackupAdvice } from './last-backup-advice.ts';
 import { pbsAcceptsBackups } from './pbs-write-check.ts';
 import { createBackup } from './vzdump.ts';
 
@@ -31,6 +31,7 @@ export async function ensureBackupPossible(
   const storage = storageOfMove(context.guest, context.op, from);
   if (volid !== null || storage === null) return false;
   await assertStillActive(context, action, storage);
+  if (context.op.data.isRepeat === true) await assertBackAgain(context, action, storage);
   await assertTransferPossible(context, action, storage);
   if (await pbsAcceptsBackups(context, from, storage)) return false;
   try {
@@ -44,7 +45,7 @@ export async function ensureBackupPossible(
     return true;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    if (fallsBack(action, error)) return true;
+    if ((await fallbackAfter(context, action, error)) !== null) return true;
     throw await withLastBackupAdvice(context, action, error, 'backup');
   }
 }
@@ -62,6 +63,22 @@ async function assertStillActive(
   } catch (error) {
     rethrowUnlessRequestFailed(error, context.signal);
     throw new BlockedError(`the plan is out of date: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+/** Fails a repeated attempt without another stop. The cluster's list shows a lost storage as active for five minutes. */
+async function assertBackAgain(
+  context: OperationContext,
+  action: FailoverAction,
+  storage: string,
+): Promise<void> {
+  const { cluster, node } = action.from;
+  const api = await quorateApi(context, cluster);
+  try {
+    await api.activateStorage(node, storage, { signal: context.signal });
+  } catch (error) {
+    rethrowUnlessRequestFailed(error, context.signal);
+    throw await withLastBackupAdvice(context, action, error, 'backup');
   }
 }
 

@@ -9,12 +9,14 @@ export class CancelledError extends Error {}
 
 /**
  * An operation's outcome, with a one-sentence summary. `cancelled`: everything is as it was. `failed`: not everything
- * could be reverted. After either, the next run decides again. `error`: an operator must decide, and ProxWarden takes
+ * could be reverted, or a step is to be repeated. After either, the next run decides again. `error`: an operator must decide, and ProxWarden takes
  * no action until `ack`.
  */
 export interface OperationOutcome {
   readonly status: Exclude<Operation['status'], 'running'>;
   readonly text: string;
+  /** `text` without the time of the next attempt, which later polls state again. */
+  readonly cause?: string;
   /** The operator's next step. */
   readonly next?: string | undefined;
   /** For `done`: the part of `text` that the operator may do later. */

@@ -25,6 +25,7 @@ import { retryWhileConfigLocked } from './config-lock.ts';
 import { withFreeSpaceWatch } from './free-space-watch.ts';
 import { recordRunning } from './heartbeat.ts';
 import { estimatorFromJournals } from './journals.ts';
+import { recordOwnStop } from './own-stop.ts';
 import { progressOf } from './progress.ts';
 import { pollForEffect } from './read-back.ts';
 import { withReserveWatch } from './reserve-watch.ts';
@@ -93,6 +94,7 @@ async function runTaskOnce(
       (await adoptTask(context, record, { cluster: request.cluster })) ??
       (await requestTask(context, record, request, interrupted));
     operations.save(op);
+    await recordOwnStop(context, record.task);
     checkedAt ??= record.task.requestedAt;
     return awaitTask(context, record, { ...request, askedAt: checkedAt });
   });

@@ -82,10 +82,7 @@ export function sourceStoppedBy(
   if (request?.mode !== 'planned' || detail?.status !== 'stopped') return undefined;
   if (verdict.kind !== 'stopped-by-hand') return 'by-itself';
   // The grace period after a reboot has this health too, whether or not an operator has stopped the guest itself.
-  const stop = manualStopReason(observation, current, null, {
-    kept: state,
-    lastHealthyAt: record.lastHealthyAt,
-  });
+  const stop = manualStopReason(observation, current, null, { kept: state, record });
   return isGuestStoppedManually(verdict) || stop !== null ? 'by-hand' : 'by-itself';
 }
 

@@ -11,6 +11,7 @@ import { listed } from '../../util/text.ts';
 import { leaveNodeAdvice } from '../backups/leave-node.ts';
 import type { Assessment } from '../decision-input.ts';
 import { withRemedy, fail, stopAt, stoppingGate } from '../gate.ts';
+import { silentAddresses } from '../health/futile-move.ts';
 import { backupFailureOf, sickNodeOf } from '../health/sick-node.ts';
 import { startError } from '../in-place/in-place.ts';
 import { restartCorosyncCommand, isOutsideCluster } from '../nodes/disagreement.ts';
@@ -46,6 +47,7 @@ export function withNodeAdvice(
     ...byNode(isHung).flatMap((guests) => adviseHung(guests, situation)),
     ...byNode(isStranded).flatMap((guests) => adviseStranded(guests, situation)),
     ...byNode((guest) => firstTryOf(guest) !== undefined).flatMap(adviseInPlace),
+    ...byNode(isFiltered).flatMap((guests) => adviseFiltered(guests, assessments, situation)),
     ...byNode(isInDoubt).flatMap((guests) => adviseInDoubt(guests, situation)),
   ];
   return decisions.map((own) => advised.find(({ container }) => container === own.container) ?? own);
@@ -107,6 +109,36 @@ function adviseInPlace(guests: OfOneNode): Decision[] {
   );
   const steps = `run ${commands} on ${guests[0].current.node}; if that does not help, run \`${failoverOf(guests)}\``;
   return withGate(guests, (stuck) => withRemedy(stuck, steps));
+}
+
+function isFiltered({ decision }: Waiting): boolean {
+  return stoppingGate(decision)?.[INTERNAL]?.isFiltered === true;
+}
+
+/** Names both causes of several silent guests. Their node's address responds even if its bridge forwards nothing. */
+function adviseFiltered(guests: OfOneNode, all: readonly Assessment[], situation: Situation): Decision[] {
+  const [{ current }] = guests;
+  const { observation, state } = situation;
+  // Guests are restarted one by one, and have no address meanwhile.
+  const silent = all.filter(
+    (each) =>
+      each.guest.mode === 'protect' &&
+      each.verdict.kind === 'unhealthy' &&
+      each.copies.current !== null &&
+      nodeKey(each.copies.current) === nodeKey(current) &&
+      state.containers[each.guest.name]?.down === true &&
+      silentAddresses(each.guest, observation.probes[each.guest.name] ?? []).length > 0,
+  );
+  const awaitsOthers = silent.length > guests.length;
+  const gate = fail(
+    'answers',
+    `several guests run on ${current.node}, but none responds: either their firewalls drop the checks, or ${current.node} does not forward their traffic`,
+    `try the services from another machine. If they respond there, admit the ProxWarden host in their firewalls; otherwise run \`${failoverOf(guests)}\``,
+  );
+  return withGate(guests, (stuck) => ({
+    ...(guests.length > 1 ? gate : stuck),
+    [INTERNAL]: { awaitsOthers },
+  }));
 }
 
 function withGate(guests: OfOneNode, replace: (stuck: Gate) => Gate): Decision[] {

@@ -109,6 +109,7 @@ export function endedNotice(event: Ended, at: number): Notice | null {
     ...(status === 'cancelled' && event[INTERNAL]?.isPlanned === true
       ? { joins: 'move', next: REPEAT_MOVE }
       : {}),
+    ...(event[INTERNAL]?.hasFailedAgain === true ? { follows: 'needs-person', joins: undefined } : {}),
     ...(next === undefined ? {} : { next, remedies }),
   };
 }

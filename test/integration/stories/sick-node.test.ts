@@ -1,6 +1,8 @@
 /** The guests of a node that is online but unwell recover together, and each rule for that has its opposite case. */
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { onNode, atTerminal } from '../../faults/random/default-setup/terminal.ts';
 import {
@@ -38,6 +40,10 @@ story('a crashed guest serves within 70 s, and a message says so', { guests: 1 }
   assert.deepEqual(
     home.inbox.map(({ title }) => title),
     ['app0 is up again'],
+  );
+  assert.match(
+    home.inbox[0]?.text ?? '',
+    /had stopped, so ProxWarden started it.*shut it down in Proxmox VE/,
   );
 });
 
@@ -131,14 +137,54 @@ story(
   },
 );
 
+for (const guests of [2, 3])
+  story(
+    `${guests} silent guests in the subnet of their node stay, and one alert has both causes and one command`,
+    { guests, isFlat: true, isSparse: true },
+    async (home) => {
+      await home.step('pve1 loses its VLAN');
+      await home.minutes(18);
+      const command = await onlyCommand(home);
+      assert.equal(command, `proxwarden failover ${home.apps.join(' ')}`);
+      assert.match(home.requests[0]?.text ?? '', /firewalls drop the checks, or pve1 does not forward/);
+      assert.deepEqual(home.moved, []);
+      await home.type(command);
+      await home.recovers(1);
+    },
+  );
+
 story(
-  'silent guests leave a node whose own address responds in their subnet',
-  { guests: 2, isFlat: true, isSparse: true },
+  'a sick node whose backups fail for three minutes is left without a command',
+  { guests: 4, isSparse: true },
   async (home) => {
-    await home.step('pve1 loses its VLAN');
-    await home.recovers(15);
+    await home.step(
+      'pve1 starts no guest',
+      'before /POST .nodes.pve1.vzdump/: unmount nas from pve1',
+      'before /POST .nodes.pve1.vzdump/: in 3m: mount nas on pve1',
+    );
+    await home.recovers(20);
+    assert.ok(home.requests.length <= 1);
   },
 );
+
+story('the repeated backups of a sick node send nothing new', { guests: 3, isSparse: true }, async (home) => {
+  await home.step('pve1 loses its pool');
+  await onlyCommand(home);
+  const [messages, backups] = [home.inbox.length, home.calls(/vzdump/)];
+  await home.minutes(16);
+  assert.equal(home.inbox.length, messages);
+  assert.ok(home.calls(/vzdump/) > backups);
+});
+
+story('fresh-or-latest moves all guests off a dead pool', { guests: 4, isSparse: true }, async (home) => {
+  const file = join(home.stage.folder, 'inventory', 'home.yaml');
+  home.stage.inventory(
+    readFileSync(file, 'utf8').replace('storage: nas', '$&, beforeFailover: fresh-or-latest'),
+  );
+  await home.step('pve1 loses its pool', 'unmount local-lvm from pve1');
+  await home.recovers(20);
+  assert.equal(home.inbox.filter(({ text }) => text.includes('`proxwarden pause`')).length, 1);
+});
 
 story(
   'one silent guest in the subnet of its node is taken for a firewall',

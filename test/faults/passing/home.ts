@@ -1,0 +1,123 @@
+/** A home with automatic failover and the guest `web`, whose only target is pve2. Its owner runs no command. */
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { password } from '../../secrets.ts';
+import { withBlocks } from '../../support/harness/inventory.ts';
+import { Stage } from '../../support/harness/stage.ts';
+import { perform } from '../../support/harness/steps.ts';
+import { WorldFile } from '../../support/harness/world.ts';
+import { LOG_LINES, SHOW } from '../../support/switches.ts';
+import type { Row } from './table.ts';
+
+export class Unattended {
+  readonly stage: Stage;
+  readonly #hosts: readonly string[];
+
+  /** `edit` changes the inventory. */
+  constructor(layout: Row['layout'], edit = (text: string): string => text) {
+    const nodes = ['pve1', 'pve2', 'pve3'].slice(0, layout === 'two nodes' ? 2 : 3);
+    const web = {
+      vmid: 101,
+      name: 'web',
+      node: 'pve1',
+      storage: 'pool',
+      diskMiB: 1000,
+      serves: ['http 10.0.0.101:80 after 10s'],
+    };
+    const world = WorldFile.parse({
+      nodes,
+      qdevice: layout === 'two nodes',
+      onNodes: layout === 'all nodes',
+      rootLogin: true,
+      throughputMiB: 50,
+      storages: [
+        { id: 'local', content: ['iso'] },
+        { id: 'pool', type: 'lvmthin', content: ['rootdir', 'images'] },
+        { id: 'nas', type: layout === 'a backup server' ? 'pbs' : 'nfs', content: ['backup'], shared: true },
+      ],
+      containers: layout === 'a VM' ? [] : [web],
+      vms: layout === 'a VM' ? [web] : [],
+      backups: [{ vmid: 101, age: '4h' }],
+    });
+    const inventory = edit(
+      withBlocks(`cluster: home
+api: $${nodes.length === 2 ? 'two' : 'three'}-nodes
+canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
+nodes:
+${nodes.map((node) => `  ${node}: $plug`).join('\n')}
+notify:
+  to: [email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }]
+defaults:
+  backup: { storage: nas }
+  failover: { auto: true, restoreStorage: pool${layout === 'the default restart' ? '' : ', restart: 0'} }
+guests:
+  web: { vmid: 101, nodes: [pve2], checks: [http: 'http://10.0.0.101/'] }
+`),
+    );
+    this.stage = new Stage(world, { inventory });
+    this.#hosts = layout === 'all nodes' ? nodes : [];
+    if (layout !== 'a password') return;
+    const file = join(this.stage.folder, 'home.password');
+    writeFileSync(file, `${password('root')}\n`, { mode: 0o600 });
+    this.stage.inventory(
+      inventory.replace('token: env:PROXWARDEN_TOKEN', `user: root@pam\n  password: 'file:${file}'`),
+    );
+  }
+
+  step(...steps: string[]): Promise<void> {
+    return perform(this.stage, ...steps);
+  }
+
+  /** Starts a run each minute, whether or not the last one has ended, for that long or until `isDone`. */
+  async minutes(count: number, isDone = (): boolean => false): Promise<void> {
+    const { stage } = this;
+    const isOn = (node: string) =>
+      stage.lab.nodeStatus().some(({ name, power }) => name === node && power === 'on');
+    for (let n = 0; n < count && !isDone(); n += 1) {
+      for (const host of this.#hosts.length === 0 ? ['a'] : this.#hosts.filter(isOn)) {
+        stage.who = host;
+        stage.background(['check-and-failover', ...(this.#hosts.length === 0 ? [] : ['--detach'])]);
+      }
+      await stage.clock.advance(60_000);
+      stage.check();
+    }
+  }
+
+  /** The node on which web serves. */
+  get node(): string | undefined {
+    return this.stage.labs.running().find(({ services }) => services.every(({ up }) => up))?.node;
+  }
+
+  get record() {
+    return this.stage.machines.state(this.stage.who).containers['web'];
+  }
+
+  /** Whether the backup from before the story was restored. */
+  get hasLostData(): boolean {
+    return this.calls(/^POST \S+\/(lxc|qemu) .*08[_:]00[_:]00/) > 0;
+  }
+
+  calls(pattern: RegExp): number {
+    return this.stage.labs.calls.filter((call) => pattern.test(call)).length;
+  }
+
+  async play(story: (home: this) => Promise<void>): Promise<void> {
+    const { stage } = this;
+    try {
+      await this.minutes(1);
+      await story(this);
+    } catch (error) {
+      const log = stage.finish().split('\n').slice(-LOG_LINES).join('\n');
+      throw new Error(`${error instanceof Error ? error.message : String(error)}\n${log}`, { cause: error });
+    } finally {
+      if (SHOW)
+        console.log(
+          stage.finish(),
+          stage.mails.map(({ subject, text }) => `\n${subject}\n${text}`).join('\n'),
+        );
+      for (const runner of stage.machines.alive.values()) runner.die();
+      stage.close();
+    }
+  }
+}
