@@ -11,6 +11,7 @@ export interface FaultRow {
   readonly guests?: number;
   readonly isVm?: true;
   readonly isZfs?: true;
+  readonly hasPlugs?: true;
   readonly shutdownSeconds?: number;
   /** Steps before the measurement. */
   readonly before?: readonly string[];
@@ -18,6 +19,8 @@ export interface FaultRow {
   readonly steps: readonly string[];
   /** The time ends with the alert that names this. If it is ProxWarden's own command, it must then cure all guests. */
   readonly command?: RegExp;
+  /** A second trouble begins with this call, and the time counts from its end. */
+  readonly troubleAt?: RegExp;
   readonly goalSeconds: number;
   /** What the cure takes. A restart is tried before each move, so a running guest is stopped twice. */
   readonly needs: Actions;
@@ -31,6 +34,9 @@ const UNTIL_RESTART = ['break app1', 'after /POST .*101.status.start/: fix app1'
 const ON_NODE = ['break EACH on pve1'];
 const THRASHES = [...UNTIL_RESTART, 'app1 is out of memory for 2h'];
 const UPDATES = ['break app1', 'app1 keeps its disk busy for 30m', 'in 30m: fix app1'];
+export const TROUBLE_MINUTES = 3;
+const passing = (call: string, begin: string, end: string): string[] =>
+  [begin, `in ${TROUBLE_MINUTES}m: ${end}`].map((step) => `before /POST .*${call}/: ${step}`);
 
 export const FAULT_ROWS: readonly FaultRow[] = [
   { what: 'crashed guest', steps: ['crash 101'], goalSeconds: 75, needs: NOTHING },
@@ -129,6 +135,28 @@ export const FAULT_ROWS: readonly FaultRow[] = [
     command: /proxwarden failover --node pve1 --backup[^`\n]*/,
     goalSeconds: 480,
     needs: { stops: 0, moves: 4 },
+  },
+  {
+    what: 'NAS away for 3 min at the backup',
+    steps: [...ON_NODE, ...passing('vzdump', 'unmount nas', 'mount nas')],
+    troubleAt: /vzdump/,
+    goalSeconds: 300,
+    needs: { stops: 3, moves: 1 },
+  },
+  {
+    what: 'backups fail for 3 min',
+    steps: [...ON_NODE, ...passing('vzdump', 'each dump of 101 fails with got timeout', 'tasks well')],
+    troubleAt: /vzdump/,
+    goalSeconds: 300,
+    needs: { stops: 4, moves: 1 },
+  },
+  {
+    what: 'starts fail for 3 min after a node failure',
+    hasPlugs: true,
+    steps: ['kill pve1', ...passing('status.start', 'each start of 101 fails with no quorum', 'tasks well')],
+    troubleAt: /status.start/,
+    goalSeconds: 300,
+    needs: { stops: 0, moves: 2 },
   },
   { what: 'node outside corosync', steps: ['link of pve1 cut'], goalSeconds: 0, needs: NOTHING },
   {

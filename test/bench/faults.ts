@@ -9,7 +9,7 @@ import { Stage } from '../support/harness/stage.ts';
 import { carryOut, playOn } from '../support/harness/steps.ts';
 import { WorldFile } from '../support/harness/world.ts';
 import { ONLY, SHOW } from '../support/switches.ts';
-import { FAULT_ROWS, type Actions, type FaultRow } from './fault-rows.ts';
+import { FAULT_ROWS, type Actions, type FaultRow, TROUBLE_MINUTES } from './fault-rows.ts';
 import type { BenchOptions } from './measure.ts';
 
 const TOLERANCE = 1.25;
@@ -22,7 +22,7 @@ interface Score {
   readonly needless: Actions;
 }
 
-function stageOf({ isVm, isZfs, shutdownSeconds }: FaultRow, names: readonly string[]): Stage {
+function stageOf({ isVm, isZfs, hasPlugs, shutdownSeconds }: FaultRow, names: readonly string[]): Stage {
   const guestOf = (name: string, vmid: number, node: string) => ({
     vmid,
     name,
@@ -54,6 +54,7 @@ function stageOf({ isVm, isZfs, shutdownSeconds }: FaultRow, names: readonly str
   );
   const inventory = withBlocks(`cluster: home
 api: $three-nodes
+${hasPlugs === true ? 'nodes: $plugs' : ''}
 notify:
   to: [email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }]
 defaults:
@@ -91,10 +92,17 @@ function play(row: FaultRow): Promise<Score> {
     for (const text of ['wait 1h', 'cron', ...(row.before ?? []), 'cron']) await step(text);
     // The fault begins between two polls.
     await cronUntil(stage, MINUTE_MS + 5_000);
-    const [begunAt, eventsBefore] = [clock.now(), lab.events.length];
+    let begunAt = clock.now();
+    const eventsBefore = lab.events.length;
     for (const text of row.steps)
       for (const each of new Set(names.map((name) => text.replace('EACH', name))))
         await carryOut(stage, each);
+    const { troubleAt } = row;
+    if (troubleAt !== undefined) {
+      await cronUntil(stage, 10 * MINUTE_MS, () => stage.labs.calls.some((call) => troubleAt.test(call)));
+      await cronUntil(stage, TROUBLE_MINUTES * MINUTE_MS);
+      begunAt = clock.now();
+    }
     const advice = (): string | undefined => row.command?.exec(mails.map(({ text }) => text).join('\n'))?.[0];
     const isDone = (): boolean => (row.command === undefined ? allServe() : advice() !== undefined);
     await cronUntil(stage, 2 * row.goalSeconds * 1000, isDone);
