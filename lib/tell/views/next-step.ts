@@ -1,0 +1,74 @@
+/** Says for `status` what ProxWarden does next about a failing guest, and when. It reads only the state. Pure. */
+
+import { hasFailedOnSource, retryPauseMs } from '../../decide/brakes/failure-policy.ts';
+import { fenceBackoffMs } from '../../decide/gates/may-fence.ts';
+import { busyGraceLeftMs } from '../../decide/health/activity.ts';
+import { crashGraceEnd, graceLeftMs } from '../../decide/health/grace.ts';
+import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
+import { startGraceLeftMs } from '../../decide/health/start-times.ts';
+import { requiredLevel } from '../../decide/proof/proof.ts';
+import { fencesOf } from '../../model/cluster/node-key.ts';
+import { provesOff } from '../../model/inventory/fence.ts';
+import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { GuestState, State } from '../../model/state/state.ts';
+import { storedDecision } from '../../model/state/told.ts';
+import { formatDuration } from '../../util/units.ts';
+import type { StatusRow } from './status-table.ts';
+
+type Step = 'alert' | 'start' | 'restart' | 'failover';
+
+/** The gates whose end the state shows. */
+const TIMED_GATES = new Set(['grace', 'retry']);
+const ROUND_MS = 10_000;
+
+/** Adds the next step to the row of a failing guest. A blocked guest has its step among the required actions. */
+export function withNextStep(row: StatusRow, inventory: Inventory, state: State, now: number): StatusRow {
+  const [guest, record] = [inventory.guests[row.container], state.containers[row.container]];
+  if (guest === undefined || record?.verdict?.kind !== 'unhealthy') return row;
+  const { kind, failedGates = [] } = storedDecision(state.told, guest.name) ?? {};
+  if (kind === 'blocked' || row.error !== null || row.maintenance !== null || state.paused !== null)
+    return row;
+  const step = stepOf(guest, record, inventory);
+  if (step === 'alert' && record.down) return row;
+  const leftMs = Math.ceil(timeLeftMs(guest, record, step, state, now) / ROUND_MS) * ROUND_MS;
+  const time = leftMs <= 0 ? 'at the next poll' : `in about ${formatDuration(leftMs)}`;
+  const when = failedGates.every((gate) => TIMED_GATES.has(gate))
+    ? time
+    : `after a wait that \`proxwarden decide ${guest.name}\` explains`;
+  return { ...row, detail: `${row.detail}; next: ${step} ${when}` };
+}
+
+function stepOf(
+  { mode, failover }: ProtectedGuest,
+  { streak, restartedAt, current, undone }: GuestState,
+  inventory: Inventory,
+): Step {
+  if (mode !== 'protect' || !failover.auto || streak?.unproven === true || current === null) return 'alert';
+  if (streak?.kind === 'silent')
+    return requiredLevel(failover) <= 1 || fencesOf(inventory, current).some(provesOff)
+      ? 'failover'
+      : 'alert';
+  if (undone?.repeats?.step === 'start') return 'start';
+  if (failover.restart < 1 || restartedAt !== null) return 'failover';
+  return streak?.kind === 'stopped' ? 'start' : 'restart';
+}
+
+function timeLeftMs(
+  guest: ProtectedGuest,
+  record: GuestState,
+  step: Step,
+  state: State,
+  now: number,
+): number {
+  const { streak, failures, countedAt, undone } = record;
+  const pollMs = Math.max(guest.intervalMs, state.everyMs ?? measuredIntervalMs(state.recentRuns) ?? 0);
+  const countMs = (countedAt ?? now) + (guest.failureThreshold - failures) * pollMs - now;
+  const crashEnd = step === 'start' ? crashGraceEnd(guest, streak) : null;
+  const waits = [countMs, Math.min(graceLeftMs(guest, streak, now), (crashEnd ?? Infinity) - now)];
+  if (step !== 'alert' && streak?.kind === 'failing')
+    waits.push(startGraceLeftMs(guest, record, now), busyGraceLeftMs(guest, record, now));
+  const isOffline = streak?.kind === 'silent';
+  if (step === 'failover' && undone !== null && !(isOffline && hasFailedOnSource(undone)))
+    waits.push(undone.at + (isOffline ? fenceBackoffMs : retryPauseMs)(undone.times) - now);
+  return Math.max(...waits);
+}
