@@ -4,7 +4,6 @@ import type { Assessment } from '../../decide/decision-input.ts';
 import { graceLeftMs } from '../../decide/health/grace.ts';
 import { sickNodeOf } from '../../decide/health/sick-node.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
-import { apiResponds, isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { ObserveInput } from '../input.ts';
@@ -21,9 +20,8 @@ export function needsBackups(
   if (busy?.has(guest.name) === true) return false;
   const record = state.containers[guest.name];
   if (focus !== undefined || record === undefined || current === null) return true;
-  const view = observation.clusters[current.cluster];
-  if (view === undefined || !isNodeOnline(view, current.node) || !apiResponds(view, current.node))
-    return true;
+  const node = observation.clusters[current.cluster]?.nodes.find(({ name }) => name === current.node);
+  if (node?.online !== true || node.apiAnswers !== true) return true;
   if (outdatedCopy(observation, current) !== undefined) return true;
   if (guest.mode !== 'protect') return false;
   const now = runtime.clock.now();
