@@ -93,7 +93,11 @@ export function endedNotice(event: Ended, at: number): Notice | null {
   const topic = of === 'failover' ? 'failover' : 'restart';
   return {
     ...createNotice(at, topic, urgencyOfEnd(event), container, aboutEnd(event), ''),
-    ...(status === 'done' ? resultText(event) : { text: event.text }),
+    ...(status === 'done'
+      ? resultText(event)
+      : status === 'failed'
+        ? splitOffStep({ text, next })
+        : { text }),
     key: `${operation} ended`,
     claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
     ...(status === 'done' ? bundlingOfSuccess(event) : {}),

@@ -163,7 +163,7 @@ story(
       'before /POST .nodes.pve1.vzdump/: in 3m: mount nas on pve1',
     );
     await home.recovers(20);
-    assert.ok(home.requests.length <= 1);
+    assert.equal(home.inbox.filter(({ title }) => title.includes('because of pve1')).length, 1);
   },
 );
 
