@@ -25,9 +25,16 @@ const FAULTS = {
       // The lab itself pauses the VMs.
       ...home.containers.map((name) => `break ${name} on pve1`),
     ),
-  'no start': (home) => home.step('pve1 starts no guest'),
+  async 'no start'({ stage: { lab }, apps }) {
+    lab.failTasks(({ node, type }) =>
+      node === 'pve1' && type.endsWith('start') ? { error: 'startup failed' } : undefined,
+    );
+    for (const n of apps.keys()) lab.crash(110 + n, 'pve1');
+  },
   async 'hung mount'(home) {
-    await home.step('mount of media hangs on pve1');
+    await home.step('mount of media hangs on pve1', 'mount of nas hangs on pve1');
+    // Until its statistics have expired, pve1 is the first choice for a listing.
+    for (let n = 0; n < 3; n += 1) await home.type('proxwarden backup list');
     await home.minutes(5);
     for (const name of home.apps) home.breakUntilRestart(name);
   },
@@ -45,6 +52,7 @@ const stories = fc.record({
   setup: fc.constantFrom('cron', 'init'),
   isSpareEmpty: fc.constantFrom(false, false, true),
   hasVms: fc.boolean(),
+  hasBystander: fc.boolean(),
 });
 
 /** While app0 is down, the other guests of pve1 return an error page, wherever they run. */
@@ -83,35 +91,55 @@ async function obey(home: SickHome, text: string): Promise<void> {
 const seeds =
   SEED?.split(',').map(Number) ??
   (RUNS === undefined ? SAMPLE : Array.from({ length: Number(RUNS) }, () => randomInt(2 ** 31)));
-for (const seed of seeds)
-  for (const {
-    fault: [name, begin],
-    ...layout
-  } of fc.sample(stories, { seed, numRuns: 1, unbiased: true }))
-    test(`SEED=${seed}: ${name} ${JSON.stringify(layout)}`, (t) =>
-      inSickHome(layout, async (home) => {
-        home.onTick = () => {
-          assert.ok(home.stage.lab.storages.hung.freeWorkers('pve1') > 0, 'pve1 has no API worker left');
-          if (layout.hasDependency) shareDependency(home);
-        };
-        await begin(home);
-        const asks = (from: number) =>
-          home.inbox.slice(from).findLast(({ text }) => recoveryCommands(text).length > 0);
-        for (let [round, read] = [0, 0]; ; round += 1) {
-          await home.minutes(15, () => home.down.length === 0 || asks(read) !== undefined);
-          if (home.down.length === 0) break;
-          const alert = asks(read);
-          assert.ok(
-            alert !== undefined,
-            `after 15 minutes, no alert names a command for ${home.down.join()}`,
-          );
-          assert.ok(round < 3, 'the advice does not end');
-          read = home.inbox.length;
-          await obey(home, alert.text);
-        }
-        await home.minutes(2);
-        const titles = home.inbox.map(({ title }) => title);
-        t.diagnostic(titles.join(' | '));
-        assert.deepEqual([...home.harmed, ...home.faults], []);
-        assert.ok(titles.length <= MAX_MESSAGES, titles.join('\n'));
-      }));
+const drawn = seeds.flatMap((seed) =>
+  fc
+    .sample(stories, { seed, numRuns: 1, unbiased: true })
+    .map((story) => ({ ...story, label: `SEED=${seed}` })),
+);
+/** Each fails without its rule: the worker guard, and the recognition of a sick node. */
+const fixed = (
+  [
+    ['hung mount', 1],
+    ['no start', 7],
+  ] as const
+).map(([name, guests]) => ({
+  label: 'fixed',
+  fault: [name, FAULTS[name]] as const,
+  guests,
+  setup: 'cron' as const,
+  hasDependency: false,
+  hasBystander: true,
+}));
+for (const {
+  label,
+  fault: [name, begin],
+  ...layout
+} of [...drawn, ...(seeds === SAMPLE ? fixed : [])])
+  test(`${label}: ${name} ${JSON.stringify(layout)}`, (t) =>
+    inSickHome(layout, async (home) => {
+      home.onTick = () => {
+        assert.ok(home.stage.lab.storages.hung.freeWorkers('pve1') > 0, 'pve1 has no API worker left');
+        if (layout.hasDependency) shareDependency(home);
+      };
+      await begin(home);
+      const asks = (from: number) =>
+        home.inbox.slice(from).findLast(({ text }) => recoveryCommands(text).length > 0);
+      for (let [round, read] = [0, 0]; ; round += 1) {
+        await home.minutes(15, () => home.down.length === 0 || asks(read) !== undefined);
+        if (home.down.length === 0) break;
+        const alert = asks(read);
+        assert.ok(alert !== undefined, `after 15 minutes, no alert names a command for ${home.down.join()}`);
+        assert.ok(
+          name !== 'no start' || layout.setup !== 'cron' || layout.hasDependency,
+          `guests that can be moved need a command: ${alert.text}`,
+        );
+        assert.ok(round < 3, 'the advice does not end');
+        read = home.inbox.length;
+        await obey(home, alert.text);
+      }
+      await home.minutes(2);
+      const titles = home.inbox.map(({ title }) => title);
+      t.diagnostic(titles.join(' | '));
+      assert.deepEqual([...home.harmed, ...home.faults], []);
+      assert.ok(titles.length <= MAX_MESSAGES, titles.join('\n'));
+    }));

@@ -25,6 +25,8 @@ export interface Layout {
   readonly hasVms?: boolean;
   /** Each of three nodes has a fence device, and automatic failover is on. */
   readonly hasPlugs?: boolean;
+  /** `bystander` also runs on pve1, and is not among `apps`. */
+  readonly hasBystander?: boolean;
   readonly hasQdevice?: boolean;
   readonly backupAge?: string;
   readonly shutdownSeconds?: number;
@@ -41,6 +43,7 @@ function subnetOf({ isFlat }: Layout): string {
 function guestsOf(layout: Layout) {
   const { guests, isSpareEmpty, shutdownSeconds } = layout;
   const own = Array.from({ length: guests }, (_, n) => ({ vmid: 110 + n, name: `app${n}`, node: 'pve1' }));
+  if (layout.hasBystander === true) own.push({ vmid: 105, name: 'bystander', node: 'pve1' });
   return [...own, ...(isSpareEmpty === true ? [] : [{ vmid: 101, name: 'web', node: 'pve2' }])].map(
     (guest) => ({
       ...guest,
@@ -123,7 +126,7 @@ export class SickHome extends Home {
       worldOf(layout),
       names,
     );
-    this.apps = names.filter((name) => name !== 'web');
+    this.apps = names.filter((name) => name.startsWith('app'));
     const { labs, clock } = this.stage;
     const push = labs.calls.push.bind(labs.calls);
     labs.calls.push = (call) => {
