@@ -1,27 +1,77 @@
 /** Chooses the failing guests whose backups a poll lists. A listing may take 30 s, and occupies an API worker. */
 
 import type { Assessment } from '../../decide/decision-input.ts';
-import { graceLeftMs } from '../../decide/health/grace.ts';
+import { failureKind, graceLeftMs } from '../../decide/health/grace.ts';
 import { sickNodeOf } from '../../decide/health/sick-node.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import { DeadlineError, withDeadline } from '../../util/clock.ts';
 import type { ObserveInput } from '../input.ts';
+import { withDueBackups } from './due-backups.ts';
 
 /** A grace period that ends this soon may be over when the poll decides. */
 const POLL_MS = 20_000;
+/** How long a start in place waits for the backups of other guests. */
+const BESIDE_START_MS = 5_000;
+/** A start that is blocked postpones the others only this long after its grace period. */
+const MAX_POSTPONE_MS = 180_000;
+
+/** Lists the backups of those `due` guests that need them. A failed node's guests are never postponed. */
+export async function withNeededBackups(
+  input: ObserveInput,
+  observation: Observation,
+  due: readonly Assessment[],
+  all: readonly Assessment[],
+): Promise<Observation> {
+  const needing = due.filter((each) => needsBackups(each, observation, input));
+  const guests = needing.map(({ guest }) => guest);
+  const isUrgent =
+    input.focus === undefined &&
+    all.some((each) => !needing.includes(each) && startsSoon(each, observation, input));
+  if (!isUrgent || guests.length === 0 || !needing.every((each) => isOnOnlineNode(each, observation)))
+    return withDueBackups(input, observation, guests);
+  try {
+    return await withDeadline(input.runtime.clock, BESIDE_START_MS, input.signal, (signal) =>
+      withDueBackups({ ...input, signal }, observation, guests),
+    );
+  } catch (error) {
+    if (!(error instanceof DeadlineError)) throw error;
+    return { ...observation, postponed: guests.map(({ name }) => name) };
+  }
+}
+
+function startsSoon(assessment: Assessment, observation: Observation, { state }: ObserveInput): boolean {
+  const [{ guest, verdict, copies }, { at }] = [assessment, observation];
+  const record = state.containers[guest.name];
+  if (verdict.kind === 'healthy' || !guest.failover.auto || record?.restartedAt !== null) return false;
+  if (
+    record.down ||
+    record.stoppedByHand !== null ||
+    at - (record.lastHealthyAt ?? 0) > guest.serviceGraceMs + MAX_POSTPONE_MS
+  )
+    return false;
+  return (
+    failureKind(observation, copies.current) === 'stopped' || graceLeftMs(guest, record.streak, at) <= POLL_MS
+  );
+}
+
+function isOnOnlineNode({ copies: { current } }: Assessment, { clusters }: Observation): boolean {
+  const node = clusters[current?.cluster ?? '']?.nodes.find(({ name }) => name === current?.node);
+  return node?.online === true && node.apiAnswers === true;
+}
 
 /** Whether the decision on a guest that has reached its failure threshold, or the protection of its backup, needs them. */
-export function needsBackups(
-  { guest, copies: { current } }: Assessment,
+function needsBackups(
+  assessment: Assessment,
   observation: Observation,
   { state, focus, busy, runtime }: ObserveInput,
 ): boolean {
+  const [{ guest }, { current }] = [assessment, assessment.copies];
   if (busy?.has(guest.name) === true) return false;
   const record = state.containers[guest.name];
   if (focus !== undefined || record === undefined || current === null) return true;
-  const node = observation.clusters[current.cluster]?.nodes.find(({ name }) => name === current.node);
-  if (node?.online !== true || node.apiAnswers !== true) return true;
+  if (!isOnOnlineNode(assessment, observation)) return true;
   if (outdatedCopy(observation, current) !== undefined) return true;
   if (guest.mode !== 'protect') return false;
   const now = runtime.clock.now();

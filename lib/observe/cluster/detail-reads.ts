@@ -7,8 +7,7 @@ import { withReadings } from '../../model/cluster/reading.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { HOUR_MS } from '../../util/units.ts';
 import { readBackupLocks } from '../backups/backup-locks.ts';
-import { withDueBackups } from '../backups/due-backups.ts';
-import { needsBackups } from '../backups/listing-need.ts';
+import { withNeededBackups } from '../backups/listing-need.ts';
 import { readRunningBackups } from '../backups/running-backups.ts';
 import type { ObserveInput } from '../input.ts';
 import { readFences } from '../nodes/fences.ts';
@@ -56,8 +55,7 @@ export async function withDetails(
       await readOfflineMacs(view, due, { observation, state }, d),
     ),
   );
-  const toList = assessments.flatMap((each) => (needsBackups(each, observation, input) ? each.guest : []));
-  const listed = await withDueBackups(input, addressed, toList);
+  const listed = await withNeededBackups(input, addressed, assessments, plan.assessments);
   const settings = assessments.flatMap((assessment) => settingsToLookUp(assessment, listed, state));
   return mapViews(listed, deps, async (view, d) => {
     if (view.via === null) return view;

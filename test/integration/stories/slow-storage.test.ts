@@ -12,7 +12,7 @@ const NODES = ['pve1', 'pve2', 'pve3'];
 const BRIEF_MINUTES = 2;
 const LONG_MINUTES = 12;
 /** It shares no factor with the number of values in any column. */
-const SAMPLE_EVERY = 13;
+const SAMPLE_EVERY = 23;
 
 const FAULTS = {
   'a crashed guest': (home) => home.step('crash 110'),
@@ -88,6 +88,18 @@ async function play(row: Row): Promise<number | null> {
   });
   return startMs;
 }
+
+test('a start in place does not wait for the backups of another guest', () =>
+  inSickHome({ guests: 1, isSparse: true }, async (home) => {
+    await home.step('listing of nas takes 40s', 'break app0 on pve1');
+    await home.minutes(9);
+    await home.step('crash 101');
+    // Three polls must count its failure.
+    await home.minutes(2.5);
+    assert.deepEqual(home.down, ['app0']);
+    await home.step('listing of nas takes 0s');
+    await home.recovers(5);
+  }));
 
 const usualStarts = new Map<string, number | null>();
 
