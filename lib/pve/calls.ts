@@ -31,6 +31,10 @@ export function guestPath(
   return path('nodes', node, type, vmid, ...rest);
 }
 
+export function serviceStatePath(node: string, service: string): string {
+  return path('nodes', node, 'services', service, 'state');
+}
+
 /** PVE's limits for what it stores as text. */
 const NOTES_MAX = 1024;
 

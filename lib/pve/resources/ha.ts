@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import type { PveApi } from '../api.ts';
-import { getCall, path } from '../calls.ts';
+import { getCall, serviceStatePath } from '../calls.ts';
 import * as calls from '../ha-calls.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import type { CallOptions, Call } from '../http/transport.ts';
@@ -102,11 +102,7 @@ export function haMethods({ read, write }: Pick<EndpointRotation, 'read' | 'writ
     async haServicesRun(node, options) {
       // The list of all services takes more than ten seconds on a busy node.
       for (const name of ['pve-ha-lrm', 'pve-ha-crm']) {
-        const call = getCall(
-          `reading the state of ${name} on ${node}`,
-          node,
-          path('nodes', node, 'services', name, 'state'),
-        );
+        const call = getCall(`reading the state of ${name} on ${node}`, node, serviceStatePath(node, name));
         const unit = await read(call, ServiceReply, { timeoutMs: SYSTEMD_TIMEOUT_MS, ...options });
         if (unit.state !== 'running' || unit['unit-state'] === 'disabled') return false;
       }
