@@ -179,6 +179,8 @@ interface NodeSpec {
   readonly clockOffsetSeconds?: number;
   /** `exclude-path` in the node's /etc/vzdump.conf, comma-separated. */
   readonly excludePath?: string;
+  /** `tmpdir` in the same file. It is only reported. */
+  readonly tmpdir?: string;
   /** `startall-onboot-delay`, in seconds. Default: 0. */
   readonly onbootDelay?: number;
   /** `quorum_votes` in corosync.conf. Default: 1. */

@@ -13,6 +13,8 @@ export interface BackupModeInput {
   readonly types: ReadonlyMap<string, string>;
   /** The storage that the backup goes to. */
   readonly target: string;
+  /** `tmpdir` in the node's /etc/vzdump.conf. */
+  readonly tmpdir?: string | null | undefined;
 }
 
 export interface BackupModeChoice {
@@ -49,6 +51,7 @@ export function backupMode({
   volumes,
   types,
   target,
+  tmpdir,
 }: BackupModeInput): BackupModeChoice {
   const without = volumes.filter((v) => WITHOUT_SNAPSHOTS.has(types.get(v.storage) ?? ''));
   const mode = requested !== 'auto' ? requested : without.length > 0 ? 'suspend' : 'snapshot';
@@ -59,10 +62,11 @@ export function backupMode({
   const why = without.length > 0 ? `${where} does not support snapshots` : 'the inventory sets that mode';
   const how = `using suspend mode because ${why}; the guest is copied while running, and suspended for the final sync`;
   // According to PVE's source (unmeasured), rsync to a temporary directory on NFS runs without -X and -A.
-  return types.get(target) === 'nfs'
+  const temporary = tmpdir == null ? target : (/^\/mnt\/pve\/([^/]+)/.exec(tmpdir)?.[1] ?? '');
+  return types.get(temporary) === 'nfs'
     ? {
         mode,
-        message: `${how}; the temporary files are on ${target} (NFS), which loses ACLs and file capabilities; set backup.mode: stop, or tmpdir in /etc/vzdump.conf on the nodes`,
+        message: `${how}; the temporary files are on ${temporary} (NFS), which loses ACLs and file capabilities; set backup.mode: stop, or tmpdir in /etc/vzdump.conf on the nodes`,
         warn: true,
         hasTemporaryFiles: true,
       }

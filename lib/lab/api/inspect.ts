@@ -67,13 +67,14 @@ function vzdumpDefaults({ world, node, caller, params }: Call): unknown {
   if (!caller.mayAny(path, ['Datastore.Audit', 'Datastore.AllocateSpace']))
     throw new ApiError(403, `Permission check failed (${path}, Datastore.Audit|Datastore.AllocateSpace)`);
   const { pruneBackups = 'keep-all=1' } = world.storages.demand(storage, node);
-  const paths = world.spec.nodes.find((nodeSpec) => nodeSpec.name === node)?.excludePath;
+  const { excludePath: paths, tmpdir } = world.spec.nodes.find(({ name }) => name === node) ?? {};
   return {
     storage,
     mode: 'snapshot',
     stdexcludes: 1,
     'prune-backups': pruneBackups,
     ...(paths === undefined ? {} : { 'exclude-path': paths }),
+    ...(tmpdir === undefined || !caller.may(`/nodes/${node}`, 'Sys.Audit') ? {} : { tmpdir }),
   };
 }
 

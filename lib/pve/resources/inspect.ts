@@ -22,6 +22,10 @@ import { readTagAccess } from './tags.ts';
 
 /** How many tasks are read. A job backs up all its guests in one task; ProxWarden and operators use one per guest. */
 const BACKUP_TASKS_MAX = 10;
+const defaultsCall = (node: string, storage: string): ReturnType<typeof getCall> =>
+  getCall(`reading the backup defaults of ${node}`, node, path('nodes', node, 'vzdump', 'defaults'), {
+    storage,
+  });
 const JOBS_CALL = getCall('reading the backup jobs', null, '/cluster/backup');
 
 /** Each method throws PveError. */
@@ -54,6 +58,8 @@ export interface Inspection extends HardwareInspection {
   processorFlags(node: string, options?: CallOptions): Promise<string[]>;
   /** Paths that the node's /etc/vzdump.conf excludes from every backup. Needs Datastore.Audit on the storage. */
   excludedPaths(node: string, storage: string, options?: CallOptions): Promise<string[]>;
+  /** `tmpdir` in the same file; null: it is not set. */
+  tmpdir(node: string, storage: string, options?: CallOptions): Promise<string | null>;
   /** The backup jobs that exclude paths. Needs Sys.Audit on `/`. */
   excludingJobs(options?: CallOptions): Promise<Exclusions['jobs']>;
   /** All lines of a backup's notes, since lists of a Proxmox Backup Server only have the first one. */
@@ -186,9 +192,12 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
       return (await read(call, schemas.ProcessorReply, options)).cpuinfo.flags.split(/\s+/);
     },
     async excludedPaths(node, storage, options) {
-      const where = path('nodes', node, 'vzdump', 'defaults');
-      const call = getCall(`reading the backup defaults of ${node}`, node, where, { storage });
-      return pathsIn((await read(call, schemas.VzdumpDefaultsReply, options))['exclude-path']);
+      return pathsIn(
+        (await read(defaultsCall(node, storage), schemas.VzdumpDefaultsReply, options))['exclude-path'],
+      );
+    },
+    async tmpdir(node, storage, options) {
+      return (await read(defaultsCall(node, storage), schemas.VzdumpDefaultsReply, options)).tmpdir ?? null;
     },
     async excludingJobs(options) {
       const jobs = await read(JOBS_CALL, schemas.BackupJobsReply, options);

@@ -103,6 +103,7 @@ export const DRIVES: {
     (api) => api.inspect.statusOf({ type: 'qemu', node: 'pve1', vmid: 200 }),
     (api) => api.inspect.stateOf({ type: 'qemu', node: 'pve1', vmid: 200 }),
     (api) => api.inspect.excludedPaths('pve1', 'nas'),
+    (api) => api.inspect.tmpdir('pve1', 'nas'),
     (api) => api.inspect.excludingJobs(),
     (api) => api.inspect.backupNotes('pve1', VOLID),
     (api) => api.inspect.snapshots('pve1', { vmid: 101 }),

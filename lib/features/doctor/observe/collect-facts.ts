@@ -307,7 +307,10 @@ async function readSettings({
   read,
   view,
 }: SetupReading): Promise<
-  Pick<ClusterFacts, 'jobs' | 'storages' | 'votes' | 'replicated' | 'saved' | 'directories' | 'vnets'>
+  Pick<
+    ClusterFacts,
+    'jobs' | 'storages' | 'votes' | 'replicated' | 'saved' | 'directories' | 'vnets' | 'tmpdirs'
+  >
 > {
   const options = { signal: input.signal };
   const online = view.nodes.flatMap((node) => (node.online ? [node.name] : []));
@@ -318,6 +321,13 @@ async function readSettings({
     orNull(readReplication(api, online, options), options),
     lastBackupResults(api, online, options),
   ]);
+  const nfs = storages?.find(
+    ({ storage, type }) => type === 'nfs' && jobs?.some((job) => job.storage === storage) === true,
+  );
+  const tmpdirs: Record<string, string | null> = {};
+  if (nfs !== undefined)
+    for (const node of online)
+      tmpdirs[node] = await orNull(api.inspect.tmpdir(node, nfs.storage, options), options);
   const directories =
     input.access.size < 2
       ? null
@@ -331,6 +341,7 @@ async function readSettings({
     saved,
     directories,
     vnets,
+    tmpdirs,
   };
 }
 

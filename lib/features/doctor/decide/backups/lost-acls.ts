@@ -9,7 +9,8 @@ import type { DoctorFinding } from '../facts.ts';
 export function checkLostAcls(context: DoctorContext): DoctorFinding[] {
   return protectedGuests(context).flatMap(({ guest, at, detail }) => {
     if (at === null || detail === null || detail.config.vm !== undefined) return [];
-    const { jobs, storages } = context.facts.clusters[at.cluster] ?? {};
+    const { jobs, storages, tmpdirs } = context.facts.clusters[at.cluster] ?? {};
+    const tmpdir = tmpdirs?.[at.node];
     const types = new Map(storages?.map(({ storage, type }) => [storage, type]));
     const volumes = detail.config.mounts
       .filter(({ kind, backup }) => kind === 'volume' && backup)
@@ -20,7 +21,7 @@ export function checkLostAcls(context: DoctorContext): DoctorFinding[] {
       )
       .find(({ mode, storage }) => {
         const requested = mode === 'stop' || mode === 'suspend' ? mode : 'auto';
-        return backupMode({ requested, running: true, volumes, types, target: storage ?? '' }).warn;
+        return backupMode({ requested, running: true, volumes, types, target: storage ?? '', tmpdir }).warn;
       });
     if (lossy === undefined) return [];
     return finding(
