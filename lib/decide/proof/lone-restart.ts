@@ -27,12 +27,7 @@ export function mayRestartAlone(
   const view = observation.clusters[peer.cluster];
   if (!isUnreachableStandalone(view) || view?.nodes.some(({ pingAnswers }) => pingAnswers === true) === true)
     return false;
-  const place = nodeKey(peer);
-  const seenAt = state.lastSeenOnline[place] ?? -Infinity;
-  const offAt = Math.max(state.fenceConfirmed[place]?.at ?? -Infinity, state.fenced[place]?.at ?? -Infinity);
-  if (Math.max(seenAt, offAt) < bootedAt) return false;
-  // A proxy's error does not show that the other instance has stopped acting.
-  if (hasProxyError(view) && offAt < seenAt) return false;
+  if (peerKnownAt(state, nodeKey(peer), hasProxyError(view)) < bootedAt) return false;
   if (isOwnStop || detail.status === 'running') return true;
   const { lastTask, status } = detail;
   if (status === null || isUnread(lastTask)) return false;
@@ -40,4 +35,12 @@ export function mayRestartAlone(
   return lastTask === null
     ? (state.containers[guest.name]?.lastHealthyAt ?? -Infinity) >= bootedAt
     : lastTask.endedAt >= bootedAt && !isTask(lastTask, 'stop', 'shutdown');
+}
+
+/** When the other node last responded or was proven off; -Infinity: that does not count. */
+function peerKnownAt(state: Situation['state'], place: string, isProxyError: boolean): number {
+  const seenAt = state.lastSeenOnline[place] ?? -Infinity;
+  const offAt = Math.max(state.fenceConfirmed[place]?.at ?? -Infinity, state.fenced[place]?.at ?? -Infinity);
+  // A proxy's error does not show that the other instance has stopped acting.
+  return isProxyError && offAt < seenAt ? -Infinity : Math.max(seenAt, offAt);
 }
