@@ -1,7 +1,7 @@
 /** Chooses the failing guests whose backups a poll lists. A listing may take 30 s, and occupies an API worker. */
 
 import type { Assessment } from '../../decide/decision-input.ts';
-import { failureKind, graceLeftMs } from '../../decide/health/grace.ts';
+import { graceLeftMs } from '../../decide/health/grace.ts';
 import { sickNodeOf } from '../../decide/health/sick-node.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -52,7 +52,8 @@ function startsSoon(assessment: Assessment, observation: Observation, { state }:
   )
     return false;
   return (
-    failureKind(observation, copies.current) === 'stopped' || graceLeftMs(guest, record.streak, at) <= POLL_MS
+    (copies.current !== null && detailOfCopy(observation, copies.current)?.status === 'stopped') ||
+    graceLeftMs(guest, record.streak, at) <= POLL_MS
   );
 }
 
