@@ -166,3 +166,4 @@
 'failover: start before boot #*': interrupted-quorum-after-start
 'failover: list disks #*': vm-remains-runner-killed
 'notes: it has the addresses of home, so disconnect it before you start it, with `qm set * --delete net*` on pve* (*).': vm-restored-manually
+'start: hooks after': start-fails-everywhere
