@@ -6,13 +6,14 @@ import { sickNodeOf } from '../../decide/health/sick-node.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
+import { vmidOfVolid } from '../../model/cluster/volid.ts';
 import { DeadlineError, withDeadline } from '../../util/clock.ts';
 import type { ObserveInput } from '../input.ts';
 import { withDueBackups } from './due-backups.ts';
 
 /** A grace period that ends this soon may be over when the poll decides. */
 const POLL_MS = 20_000;
-/** How long a start in place waits for the backups of other guests. */
+/** How long a start in place waits for a listing. */
 const BESIDE_START_MS = 5_000;
 /** A start that is blocked postpones the others only this long after its grace period. */
 const MAX_POSTPONE_MS = 180_000;
@@ -25,11 +26,17 @@ export async function withNeededBackups(
   all: readonly Assessment[],
 ): Promise<Observation> {
   const needing = due.filter((each) => needsBackups(each, observation, input));
-  const guests = needing.map(({ guest }) => guest);
+  const guests = due.flatMap((each) =>
+    needing.includes(each) || lacksProtection(each, input) ? each.guest : [],
+  );
   const isUrgent =
     input.focus === undefined &&
     all.some((each) => !needing.includes(each) && startsSoon(each, observation, input));
-  if (!isUrgent || guests.length === 0 || !needing.every((each) => isOnOnlineNode(each, observation)))
+  if (
+    (!isUrgent && needing.length > 0) ||
+    guests.length === 0 ||
+    !needing.every((each) => isOnOnlineNode(each, observation))
+  )
     return withDueBackups(input, observation, guests);
   try {
     return await withDeadline(input.runtime.clock, BESIDE_START_MS, input.signal, (signal) =>
@@ -37,8 +44,19 @@ export async function withNeededBackups(
     );
   } catch (error) {
     if (!(error instanceof DeadlineError)) throw error;
-    return { ...observation, postponed: guests.map(({ name }) => name) };
+    return { ...observation, postponed: needing.map(({ guest }) => guest.name) };
   }
+}
+
+/** Whether the guest is down or about to be, and no backup of its current copy is protected for this outage. */
+function lacksProtection({ guest, copies }: Assessment, { state, busy, runtime }: ObserveInput): boolean {
+  const record = state.containers[guest.name];
+  if (guest.mode !== 'protect' || record === undefined || busy?.has(guest.name) === true) return false;
+  const isProtected =
+    record.kept?.some(({ suspectedAt, volid }) =>
+      record.down ? vmidOfVolid(volid) === copies.current?.vmid : suspectedAt !== undefined,
+    ) === true;
+  return !isProtected && graceLeftMs(guest, record.streak, runtime.clock.now()) <= POLL_MS;
 }
 
 function startsSoon(assessment: Assessment, observation: Observation, { state }: ObserveInput): boolean {
