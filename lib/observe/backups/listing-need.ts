@@ -3,6 +3,7 @@
 import type { Assessment } from '../../decide/decision-input.ts';
 import { graceLeftMs } from '../../decide/health/grace.ts';
 import { sickNodeOf } from '../../decide/health/sick-node.ts';
+import { startError } from '../../decide/in-place/in-place.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
@@ -97,6 +98,7 @@ function needsBackups(
   const staysInPlace = !guest.failover.auto || (guest.failover.restart > 0 && record.restartedAt === null);
   // The advice to leave a sick node names the data loss.
   const mayBeNode =
+    (!guest.failover.auto && startError(detailOfCopy(observation, current)) !== null) ||
     detailOfCopy(observation, current)?.isHung === true ||
     sickNodeOf(guest.name, { state, now }, { maxAgeMs: Infinity }) !== null ||
     Object.values(state.containers).some(
@@ -104,5 +106,5 @@ function needsBackups(
         Math.max(stopFailed?.at ?? 0, backupFailed?.at ?? 0) >= (record.downSince ?? now),
     );
   if (record.down) return record.kept === undefined || mayBeNode || (!staysInPlace && record.error === null);
-  return !staysInPlace && graceLeftMs(guest, record.streak, now) <= POLL_MS;
+  return (mayBeNode || !staysInPlace) && graceLeftMs(guest, record.streak, now) <= POLL_MS;
 }
