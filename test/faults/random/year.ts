@@ -236,8 +236,10 @@ export class Year {
   /** Proxmox's job, which backs up all guests and keeps a few backups of each. */
   async #nightly(): Promise<void> {
     const { stage } = this;
-    for (const { vmid, node } of stage.lab.running()) {
-      await carryOut(stage, `back up ${vmid} on ${this.#storage}`);
+    const guests = stage.lab.running();
+    for (const { vmid } of guests) await carryOut(stage, `back up ${vmid} on ${this.#storage}`);
+    // Pruning comes last, because each step checks that no backup is gone.
+    for (const { vmid, node } of guests) {
       const own = stage.lab
         .status()
         .backups.filter((b) => b.vmid === vmid && b.volid.startsWith(this.#storage) && !b.protected);
