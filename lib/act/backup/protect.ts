@@ -1,6 +1,7 @@
 /** Protects the backup that a copy was restored from against pruning, until the copy has its own backup. */
 
 import { volidInCluster } from '../../decide/copies/clusters-and-vmids.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf, storageOf, vmidOfVolid } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { isSameBackup } from '../../model/inventory/backup-storages.ts';
@@ -9,7 +10,7 @@ import { phaseOf } from '../../model/phase.ts';
 import { isWarning, warning, type StepNote } from '../../model/step-note.ts';
 import { listBackupsViaNodes } from '../../observe/backups/backups.ts';
 import type { PveApi } from '../../pve/api.ts';
-import { FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { FailedError, messageOf, rethrowUnlessRequestFailed, orUnknown } from '../../util/errors.ts';
 import { setProtection } from '../operation/read-back.ts';
 import { SnapshotLockedError } from '../operation/snapshot-lock.ts';
 import { quorateApi, type OperationContext, nodeResponds } from '../operation/steps.ts';
@@ -29,9 +30,7 @@ export async function protectBackup(context: OperationContext, action: FailoverA
   const nodes = [action.target, ...action.alternatives]
     .filter((t) => t.cluster === cluster)
     .map((t) => t.node);
-  const vmid = vmidOfVolid(volid) ?? undefined;
-  const { node, listed } = await listBackupsViaNodes(api, nodes, storage, signal, { patient: true, vmid });
-  const entry = listed.find((b) => b.volid === volid);
+  const { node, entry } = await findBackup(api, nodes, volid, signal);
   if (entry === undefined)
     throw new FailedError(
       cluster === action.from.cluster
@@ -64,6 +63,26 @@ export async function protectBackup(context: OperationContext, action: FailoverA
     return warning(`${volid} could not be protected from pruning while in use (${messageOf(error)})`);
   }
   return `${volid} is protected from pruning while in use`;
+}
+
+/** Finds the backup through the first of `nodes` that has it. One that has lost its mount lists the directory below. */
+async function findBackup(
+  api: PveApi,
+  nodes: readonly string[],
+  volid: string,
+  signal: AbortSignal | undefined,
+): Promise<{ readonly node: string; readonly entry: BackupView | undefined }> {
+  const vmid = vmidOfVolid(volid) ?? undefined;
+  const { node, listed } = await listBackupsViaNodes(api, nodes, storageOf(volid), signal, {
+    patient: true,
+    vmid,
+  });
+  const [entry, others] = [
+    listed.find((backup) => backup.volid === volid),
+    nodes.slice(nodes.indexOf(node) + 1),
+  ];
+  if (entry !== undefined || others.length === 0) return { node, entry };
+  return (await orUnknown(findBackup(api, others, volid, signal), signal)) ?? { node, entry };
 }
 
 /**
