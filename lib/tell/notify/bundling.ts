@@ -65,7 +65,10 @@ export function isEventOpen({ joins, at, container, about }: Notice, progress: P
   );
   switch (joins) {
     case 'outage':
-      return onNode.some(([, record]) => hasLostNode(record) && !record.down);
+      return (
+        awaitsEarlierRelease(state, container) ||
+        onNode.some(([, record]) => hasLostNode(record) && !record.down)
+      );
     case 'move':
       return isMoving(progress) || isFenceUnreported(state);
     case 'backups':
@@ -89,6 +92,12 @@ export function awaitsOthers({ topic, urgency, at, about }: Notice, { state, now
   const isPolled = state.everyMs !== undefined && Math.abs(now - (state.lastRunAt ?? 0)) < 2 * MINUTE_MS;
   const isCondition = topic === 'needs-person' && about?.kind !== 'request';
   return isPolled && isCondition && urgency !== 'urgent' && Math.abs(now - at) < STAGES_MS;
+}
+
+/** Whether the guest's alert is left to an earlier release, whose poll may end a moment later (other-releases.ts). */
+function awaitsEarlierRelease({ needs }: State, guest: string | null): boolean {
+  const need = needs[`container ${guest}`];
+  return need?.release !== undefined && need.toldAt === null;
 }
 
 /** A node joins its cluster before its API responds, so frequent polls, or those of several hosts, see that in stages. */
