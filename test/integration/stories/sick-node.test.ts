@@ -176,6 +176,17 @@ story('the repeated backups of a sick node send nothing new', { guests: 3, isSpa
   assert.ok(home.calls(/vzdump/) > backups);
 });
 
+story(
+  'the first alert after a boot without a pool names the last backups',
+  { guests: 2, isSparse: true },
+  async (home) => {
+    const file = join(home.stage.folder, 'inventory', 'home.yaml');
+    home.stage.inventory(readFileSync(file, 'utf8').replace('auto: true', 'auto: false'));
+    await home.step('kill pve1', 'pve1 loses its pool', 'revive pve1');
+    assert.equal(await onlyCommand(home), 'proxwarden failover --node pve1 --backup latest');
+  },
+);
+
 story('fresh-or-latest moves all guests off a dead pool', { guests: 4, isSparse: true }, async (home) => {
   const file = join(home.stage.folder, 'inventory', 'home.yaml');
   home.stage.inventory(

@@ -109,7 +109,7 @@ const CASES: readonly [string, string, RegExp][] = [
     /^13:27 .*identity {2}needs a root shell on the nodes of home {2}add shell: /,
   ],
   ['a duration without unit', `${ONE}    interval: 90\n`, /^13:15 .*interval {2}has no unit/],
-  ['a bad duration', `${ONE}    interval: 1 minute\n`, /^13:15 .*interval {2}is not a duration {2}.*15m/],
+  ['a bad duration', `${ONE}    interval: 1 minute\n`, /^13:15 .*interval {2}is not a duration {2}.*1m30s/],
   [
     'a duration out of bounds',
     `${ONE}    interval: 0s\n    failover: { verify: 7d }\n`,

@@ -58,11 +58,17 @@ for (const [what, isSick, others, downFor] of [
   });
 
 test('only two failed backups of this outage keep another guest from trying', () => {
-  const failed = guest('pve1', { backupFailed: event(5) });
-  const states = [stateWith([failed]), stateWith([failed, failed]), stateWith([failed, failed], 4)];
+  const recovered = guest('pve1', { backupFailed: event(5) });
+  const failed = { ...recovered, downSince: ago(10) };
+  const states = [
+    stateWith([failed]),
+    stateWith([failed, failed]),
+    stateWith([failed, failed], 4),
+    stateWith([recovered, recovered]),
+  ];
   assert.deepEqual(
     states.map((state) => backupFailureOf('own', state)),
-    [null, 'no pool', null],
+    [null, 'no pool', null, null],
   );
 });
 
