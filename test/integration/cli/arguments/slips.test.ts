@@ -59,6 +59,7 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   forget: 'db',
   ci: 'failover',
   script: 'steps.mjs',
+  import: 'proxwarden.yaml',
   completion: 'bash',
   lab: 'up',
 };
