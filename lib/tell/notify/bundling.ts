@@ -88,7 +88,12 @@ export function isEventOpen({ joins, at, container, about }: Notice, progress: P
  * Whether a warning or an all-clear waits for others. The polls of several nodes and the daily check find the effects of
  * one cause seconds apart. Without frequent polls, the next run would be too late.
  */
-export function awaitsOthers({ topic, urgency, at, about }: Notice, { state, now }: Progress): boolean {
+export function awaitsOthers(
+  { topic, urgency, at, about, joins }: Notice,
+  { state, now }: Progress,
+): boolean {
+  // It waits for the moves instead, and is sent with their result.
+  if (about?.kind === 'off' && joins !== undefined) return false;
   const isPolled = state.everyMs !== undefined && Math.abs(now - (state.lastRunAt ?? 0)) < 2 * MINUTE_MS;
   const isCondition = topic === 'needs-person' && about?.kind !== 'request';
   return isPolled && isCondition && urgency !== 'urgent' && Math.abs(now - at) < STAGES_MS;
