@@ -52,7 +52,7 @@ const MISTAKES: readonly (readonly [string, (yaml: string) => string, RegExp])[]
   [
     'an invalid duration',
     (y) => y.replace('interval: 10s', 'interval: a minute'),
-    /home\.yaml:\d+:13: defaults\.interval: is not a duration → use a whole number with a unit/,
+    /home\.yaml:\d+:13: defaults\.interval: is not a duration → use a number with a unit/,
   ],
   [
     'a literal secret',

@@ -70,7 +70,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.equal(nothing.code, 4, told(nothing));
     assert.match(nothing.stderr, /: no usable backup of CT 101 on local/);
     const bad = await run(strict, '--backup', volid, '--accept-data-loss', '26');
-    assertRefused(bad, 2, /--accept-data-loss 26 is not a duration\n {2}→ use a whole number with a unit/);
+    assertRefused(bad, 2, /--accept-data-loss 26 is not a duration\n {2}→ use a number with a unit/);
     assert.deepEqual(await tasksOf(stage), []);
     const done = await run(strict, '--backup', volid, '--accept-data-loss', age);
     assert.equal(done.code, 0, told(done));

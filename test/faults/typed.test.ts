@@ -129,6 +129,8 @@ async function typed({ scenario: name, text }: Advice): Promise<string> {
     // Where the advice says to remove the cause first, or to wait until it is gone, the operator does.
     if (/check the load|and `proxwarden unpause`|once \S+ responds, run `proxwarden failback/.test(real))
       await carryOut(stage, 'no faults');
+    // The originals of an unplugged node run until the operator stops them at its console.
+    if (real.includes('unplug its network cable')) await carryOut(stage, 'two copies may run');
     // The warnings of the daily check refer to doctor for details.
     const isPrediction = commandsIn(real).includes('proxwarden doctor');
     for (const line of commandsIn(real)) {
