@@ -203,10 +203,10 @@ test('the repair of a failed backup is advised before a data loss, and needs no 
     "each dump of 101 fails with volume 'local:iso/installer.iso' does not exist",
     'crash 101',
     'cron 10',
-    'expect mail /installer.iso.*Fix that first.*qm start 101.*--accept-data-loss/',
+    'expect mail /Fix the cause.*--accept-data-loss.*installer.iso/',
     'tasks well',
-    'start 101 by hand',
-    'cron 4',
+    'cron 6',
+    'expect answers web',
     'expect no error of web',
   ]));
 

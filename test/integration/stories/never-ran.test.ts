@@ -42,7 +42,7 @@ const UNREAD = 'always /GET .nodes.pve2.tasks/ answers 500 got timeout';
 const RECOVERS: Readonly<Record<string, readonly [Home, readonly StoryStep[]]>> = {
   'after an automatic failover': [
     AUTOMATIC,
-    [breakStarts, 'cron', 'kill pve1', 'cron 4', 'expect error of web'],
+    [breakStarts, 'cron', 'kill pve1', 'cron 4', 'expect nothing runs of web'],
   ],
   'after refused start requests': [
     {},
@@ -167,7 +167,7 @@ for (const [folder, before, failover, after] of [
       breakStarts,
       'kill pve1',
       ...failover,
-      'expect error of web',
+      'expect nothing runs of web',
       'revive pve1',
       ...after,
       'expect running web on pve1',
