@@ -150,11 +150,11 @@ export class Home {
       const at = node ?? 'pve2';
       if (!this.nodesOn().includes(at) || !news.some(({ text }) => text.includes(`pvesm free ${volid}`)))
         continue;
+      this.stage.rules.pruned(volid);
       await this.steps(
         `api DELETE /nodes/${at}/storage/${storage}/content/${encodeURIComponent(volid)}`,
         'wait 5s',
       );
-      this.stage.rules.pruned(volid);
     }
     const isAsked = news.some(
       ({ title, text }) => !title.startsWith('$') && text.includes('`proxwarden init`'),
