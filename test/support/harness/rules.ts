@@ -44,6 +44,7 @@ export class Rules {
   readonly #stateOf: (runner: Runner) => string;
   readonly #originals: ReadonlySet<string>;
   readonly #backups = new Set<string>();
+  readonly #pruned = new Set<string>();
   readonly #everRan = new Set<string>();
   readonly #ranSince = new Map<string, number>();
   readonly #ranUntil = new Map<string, number>();
@@ -237,9 +238,9 @@ export class Rules {
     );
   }
 
-  /** A backup was removed by Proxmox's own retention or by an operator's command. */
+  /** A backup is removed by Proxmox's own retention or by an operator's command. */
   pruned(volid: string): void {
-    this.#backups.delete(volid);
+    this.#pruned.add(volid);
   }
 
   /** An operator has deleted a guest. */
@@ -269,7 +270,11 @@ export class Rules {
         this.#break(`2: ${one} is gone`);
     const backups = new Set(this.#labs.backups().map((b) => b.volid));
     for (const volid of this.#backups)
-      if (!backups.has(volid) && !this.#labs.all.some((lab) => lab.storages.expired.has(volid)))
+      if (
+        !backups.has(volid) &&
+        !this.#pruned.has(volid) &&
+        !this.#labs.all.some((lab) => lab.storages.expired.has(volid))
+      )
         this.#break(`2: backup ${volid} is gone`);
     if (log.includes(SECRET)) this.#break('10: the secret is in the output');
     assert.deepEqual(this.broken, [], 'an invariant is violated');
