@@ -139,14 +139,14 @@ export const FAULT_ROWS: readonly FaultRow[] = [
   {
     what: 'NAS away for 3 min at the backup',
     steps: [...ON_NODE, ...passing('vzdump', 'unmount nas', 'mount nas')],
-    troubleAt: /vzdump/,
+    troubleAt: /^POST \S+vzdump/,
     goalSeconds: 300,
     needs: { stops: 3, moves: 1 },
   },
   {
     what: 'backups fail for 3 min',
     steps: [...ON_NODE, ...passing('vzdump', 'each dump of 101 fails with got timeout', 'tasks well')],
-    troubleAt: /vzdump/,
+    troubleAt: /^POST \S+vzdump/,
     goalSeconds: 300,
     needs: { stops: 4, moves: 1 },
   },
