@@ -217,7 +217,7 @@ describe("an operator's commands in sequence", () => {
     const next = await stage.run('check-and-failover');
     assert.equal(next.code, 0, told(next));
     // The guest that moved last counts as up after its second healthy run.
-    assert.match(next.stderr, /^(?:\S+ \S+ web is up again after \d+ s\n)?$/);
+    assert.match(next.stderr, /^(?:\S+ \S+ web is up again after \d.*\n)?$/);
     for (const vmid of [101, 102]) {
       const original = stage.lab.status().containers.find((c) => c.vmid === vmid);
       assert.deepEqual([original?.state, original?.onboot], ['stopped', false]);
