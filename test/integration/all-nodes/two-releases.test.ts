@@ -83,7 +83,8 @@ for (const older of ['pve1', 'pve2'])
             ? { ...start, runtime: { ...start.runtime, httpDispatcher: noRoute } }
             : start,
         );
-      await play('at 10.0.0.101:80 refused', 6);
+      // Three polls raise it. If that node is the first at each retry, the other takes over four minutes later.
+      await play('at 10.0.0.101:80 refused', 3 + 4);
       assert.deepEqual(news(), ['web is down']);
     });
 
