@@ -59,7 +59,9 @@ export function composeMessage(
       ...start,
       ...(delayMs === 0 ? [] : [`This message was delayed by ${formatSpan(delayMs)}.`]),
       ...body,
-      ...others.flatMap((section) => (section === asking ? [] : alsoLines(section, asking, now))),
+      ...others
+        .flatMap((section) => (section === asking ? [] : alsoLines(section, asking, now)))
+        .filter((line) => !body.includes(`Details: ${line.trim()}`)),
     ].join('\n'),
     topic: top.first.topic,
     urgency: top.first.urgency,
