@@ -21,6 +21,18 @@ export function powerOnAdvice(
     : `power ${subject} on manually`;
 }
 
+/** The same advice for a view, which may be read while guests still leave the node. Obeying it then would cancel that. */
+export function powerOnAfterFailovers(
+  inventory: Pick<Inventory, 'clusters'>,
+  { containers }: Pick<State, 'containers'>,
+  place: Target,
+): string {
+  const hasGuests = Object.values(containers).some(
+    ({ down, current }) => down && current !== null && nodeKey(current) === nodeKey(place),
+  );
+  return `${hasGuests ? 'wait until no failover runs, and ' : ''}${powerOnAdvice(inventory, place)}`;
+}
+
 /** When ProxWarden powered the node off (epoch ms), if the node has not responded since. */
 export function poweredOffTime(
   { fenced }: Pick<State, 'fenced'>,

@@ -28,3 +28,12 @@ test('status announces only an alert without automatic failover, and nothing dur
     await home.step('run status --json', 'expect said /next: alert in about 1 min/');
     await home.step('run pause', 'run status --json', 'expect not said /; next: /');
   }));
+
+test('status advises to power a fenced node on only after its failovers', () =>
+  new Unattended('a container').play(async (home) => {
+    await home.step('after /POST .nodes.pve2.lxc /: runner dies', 'kill pve1');
+    await home.minutes(5, () => home.hasLostData);
+    await home.step('run status --json', 'expect said /wait until no failover runs, and power it on/');
+    await home.minutes(3);
+    await home.step('run status --json', 'expect said /; power it on/');
+  }));
