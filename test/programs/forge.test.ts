@@ -10,7 +10,8 @@ import { scratchFolder } from '../scratch.ts';
 
 /**
  * The story installs a service and creates users, so it gets its own system directories and processes. Its network has
- * only loopback, because act always connects a socket to a public address to find its own.
+ * only loopback, because act always connects a socket to a public address to find its own. The cache of tsx is off,
+ * because it would store the source of the tests' secrets.
  */
 const NAMESPACES = ['--net', '--mount', '--pid', '--kill-child', '--mount-proc'];
 const ENTER = `ip link set lo up
@@ -20,7 +21,7 @@ rm -rf "$1/etc/proxwarden"
 mount --bind "$1/etc" /etc
 for dir in /run /srv /var/lib /var/log /var/spool /usr/local/sbin; do mount -t tmpfs -o mode=755 none $dir; done
 mkdir -p /var/spool/cron/crontabs
-"$2" --import=tsx test/programs/forge/"$3" & wait $!`;
+TSX_DISABLE_CACHE=1 "$2" --import=tsx test/programs/forge/"$3" & wait $!`;
 
 const STORIES = {
   'story.ts': 'with Gitea, a pull request reaches the service and a dispatch recovers a node',
