@@ -39,8 +39,9 @@ describe('the wait line', { skip: !haveTerminal && 'needs `script` to create a t
     const [seen, piped] = [await typed(['check']), await stage.run('check')];
     stage.lab.unhang('pve1');
     const lines = waited(seen);
+    // The oldest request is shown, which is either to the node's own endpoint or through another one.
     for (const seconds of [1, 2])
-      assert.ok(lines.includes(`waiting for pve1 to respond (${seconds} s)`), seen.raw);
+      assert.match(lines.join(), new RegExp(`for (pve1|127.0.0.1:\\d+) to respond \\(${seconds} s\\)`));
     assert.match(seen.screen, /^dns +protect +healthy/m);
     assert.doesNotMatch(told(piped), /waiting for/);
   });

@@ -95,7 +95,9 @@ guests:
 
   /** Whether the backup from before the story was restored. */
   get hasLostData(): boolean {
-    return this.calls(/^POST \S+\/(lxc|qemu) .*08[_:]00[_:]00/) > 0;
+    // `calls` lacks a request that a node serves only after its run has ended.
+    const isSource = /08[_:]00[_:]00/.test(this.record?.current?.source ?? '');
+    return isSource || this.calls(/^POST \S+\/(lxc|qemu) .*08[_:]00[_:]00/) > 0;
   }
 
   calls(pattern: RegExp): number {
