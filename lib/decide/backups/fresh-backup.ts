@@ -1,6 +1,7 @@
 /** Checks that a fresh backup of an online source can be created, before the source is stopped for it. Pure. */
 
 import { listedAt } from '../../model/cluster/guest-lookup.ts';
+import { lacksStatistics } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
@@ -11,6 +12,7 @@ import {
 } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { listed } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, pass } from '../gate.ts';
@@ -44,7 +46,7 @@ export function planFreshBackup(
     const failed = observation.unlisted?.find(
       ({ cluster, storage }) => cluster === current.cluster && storage === id,
     );
-    return gate.ok && failed !== undefined ? unreadableListGate(failed.why) : gate;
+    return gate.ok && failed !== undefined ? unreadableListGate(failed.why, observation) : gate;
   };
   const planFor = (storage: string): { gate: Gate; storage: string } => ({
     storage,
@@ -70,8 +72,18 @@ export function planFreshBackup(
   return plans.find((plan) => plan.gate.ok) ?? plans[0] ?? { gate, storage: first };
 }
 
-export function unreadableListGate(why: string): Gate {
-  return fail('backup', `cannot list the backups (${why})`, 'make the backup storage available again');
+/** The gate after a failed listing. Without statistics, nothing would show that a node can be asked again. */
+export function unreadableListGate(why: string, { clusters }: Pick<Observation, 'clusters'>): Gate {
+  const stalled = Object.values(clusters).flatMap(({ nodes }) =>
+    nodes.filter(lacksStatistics).map(({ name }) => name),
+  );
+  const restart =
+    stalled.length === 0 ? '' : `, then run \`systemctl restart pvestatd\` on ${listed(stalled.toSorted())}`;
+  return fail(
+    'backup',
+    `cannot list the backups (${why})`,
+    `make the backup storage available again${restart}`,
+  );
 }
 
 /** A restore begins by reading the config in its backup, and by then the source is stopped. */

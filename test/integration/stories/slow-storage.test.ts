@@ -5,6 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Unattended } from '../../faults/passing/home.ts';
 import { inSickHome, type SickHome } from '../../faults/random/sick-node/home.ts';
 import { ONLY, SOAK } from '../../support/switches.ts';
 
@@ -78,8 +79,11 @@ async function play(row: Row): Promise<number | null> {
     await setDelay(home, storage, 0);
     await home.minutes(5, isUp);
     // Both calls that a node can spare are lost, and nothing shows that they have ended.
-    if (!isUp() && !hasStatistics && !isBrief) {
-      assert.match(home.inbox.map(({ text }) => text).join(), /withheld.*`systemctl restart pvestatd`/s);
+    if (!isUp() && !hasStatistics && !isBrief && storage === 'nas' && seconds > 30) {
+      assert.match(
+        home.inbox.map(({ text }) => text).join(),
+        /storage available again, then run `systemctl restart pvestatd`/,
+      );
       await home.step(...NODES.map((node) => `pvestatd of ${node} restarts`));
       await home.minutes(5, isUp);
     }
@@ -100,6 +104,20 @@ test('a start in place does not wait for the backups of another guest', () =>
     await home.step('listing of nas takes 0s');
     await home.recovers(5);
   }));
+
+for (const [timeout, verb] of [
+  ['10s', 'said'],
+  ['20s', 'not said'],
+])
+  test(`doctor waits for a read of 15 s as long as api.timeout: ${timeout}`, () =>
+    new Unattended('a container', (text) => text.replace('  token:', `  timeout: ${timeout}\n$&`)).play(
+      (home) =>
+        home.step(
+          '99 times /GET .cluster.backup/ waits 15s',
+          'run doctor --json',
+          `expect ${verb} /reading the backup jobs/`,
+        ),
+    ));
 
 const usualStarts = new Map<string, number | null>();
 
