@@ -3,6 +3,7 @@
 import type { Assessment } from '../../decide/decision-input.ts';
 import { graceLeftMs } from '../../decide/health/grace.ts';
 import { sickNodeOf } from '../../decide/health/sick-node.ts';
+import { isInBackup } from '../../decide/health/verdict.ts';
 import { startError } from '../../decide/in-place/in-place.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
@@ -28,7 +29,7 @@ export async function withNeededBackups(
 ): Promise<Observation> {
   const needing = due.filter((each) => needsBackups(each, observation, input));
   const guests = due.flatMap((each) =>
-    needing.includes(each) || lacksProtection(each, input) ? each.guest : [],
+    needing.includes(each) || lacksProtection(each, observation, input) ? each.guest : [],
   );
   const isUrgent =
     input.focus === undefined &&
@@ -49,10 +50,21 @@ export async function withNeededBackups(
   }
 }
 
-/** Whether the guest is down or about to be, and no backup of its current copy is protected for this outage. */
-function lacksProtection({ guest, copies }: Assessment, { state, busy, runtime }: ObserveInput): boolean {
+/** Whether the guest is down or about to be, and its last backup from before the outage may be unprotected. */
+function lacksProtection(
+  { guest, copies }: Assessment,
+  observation: Observation,
+  { state, busy, runtime }: ObserveInput,
+): boolean {
   const record = state.containers[guest.name];
   if (guest.mode !== 'protect' || record === undefined || busy?.has(guest.name) === true) return false;
+  // A backup that began before the outage is listed only once it is complete.
+  if (
+    record.verdict?.isInBackup === true &&
+    copies.current !== null &&
+    !isInBackup(observation, copies.current)
+  )
+    return true;
   const isProtected =
     record.kept?.some(({ suspectedAt, volid }) =>
       record.down ? vmidOfVolid(volid) === copies.current?.vmid : suspectedAt !== undefined,
