@@ -1,7 +1,7 @@
 /** Invariant 22: what an operator types in any directory reaches a cron job that has neither a service nor --state. */
 
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
@@ -106,6 +106,15 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
     typed('~/office/docs/old', 'pause', { warns: true }),
     paused('~/state', false),
     typed('~/repo/inventory', 'pause'),
+    paused('~/state'),
+  ],
+  "Ansible's inventory is no working copy": [
+    cron('~'),
+    (stage) => {
+      mkdirSync(pathOf(stage, '~/ansible/inventory'), { recursive: true });
+      writeFileSync(pathOf(stage, '~/ansible/inventory/hosts.yml'), 'all: { hosts: { pve1: } }\n');
+    },
+    typed('~/ansible/playbooks', 'pause'),
     paused('~/state'),
   ],
   'without a known job, a pause or maintenance warns': [
