@@ -32,16 +32,10 @@ export async function connectClusters(
   for (const cluster of Object.values(inventory.clusters).map((each) =>
     withMovedEndpoints(inventory, each),
   )) {
-    const storages = Object.values(inventory.guests).flatMap((guest) =>
-      backupStoragesIn(guest, cluster.name),
-    );
     try {
       apis.set(
         cluster.name,
-        withPresentNames(
-          (await connectCluster(cluster, { runtime }, stateDir, new Set(storages))).api,
-          inventory,
-        ),
+        withPresentNames((await connectCluster(cluster, { runtime }, stateDir, inventory)).api, inventory),
       );
     } catch (error) {
       if (!(error instanceof InputError)) throw error;
@@ -77,7 +71,7 @@ export async function connectCluster(
   cluster: Cluster,
   { runtime }: Pick<Invocation, 'runtime'>,
   stateDir?: string,
-  backupStorages?: ReadonlySet<string>,
+  inventory?: Pick<Inventory, 'guests'>,
 ): Promise<{ readonly api: PveApi; readonly tokenId: string }> {
   const { name, endpoints, tls, timeoutMs } = cluster;
   const ifLost = await lostTokenAdvice(cluster, runtime);
@@ -96,7 +90,9 @@ export async function connectCluster(
       timeoutMs,
       runtime,
       lostCalls,
-      backupStorages,
+      backupStorages:
+        inventory &&
+        new Set(Object.values(inventory.guests).flatMap((guest) => backupStoragesIn(guest, name))),
     }),
   };
 }
