@@ -9,6 +9,8 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { vmidOfVolid } from '../../model/cluster/volid.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import { DeadlineError, withDeadline } from '../../util/clock.ts';
 import type { ObserveInput } from '../input.ts';
 import { withDueBackups } from './due-backups.ts';
@@ -58,18 +60,17 @@ function lacksProtection(
 ): boolean {
   const record = state.containers[guest.name];
   if (guest.mode !== 'protect' || record === undefined || busy?.has(guest.name) === true) return false;
-  // A backup that began before the outage is listed only once it is complete.
-  if (
-    record.verdict?.isInBackup === true &&
-    copies.current !== null &&
-    !isInBackup(observation, copies.current)
-  )
-    return true;
+  if (hasBackupEnded(record, copies.current, observation)) return true;
   const isProtected =
     record.kept?.some(({ suspectedAt, volid }) =>
       record.down ? vmidOfVolid(volid) === copies.current?.vmid : suspectedAt !== undefined,
     ) === true;
   return !isProtected && graceLeftMs(guest, record.streak, runtime.clock.now()) <= POLL_MS;
+}
+
+/** Whether a backup has ended since the last poll. It may have begun before the outage, and is listed only now. */
+function hasBackupEnded({ verdict }: GuestState, current: Copy | null, observation: Observation): boolean {
+  return verdict?.isInBackup === true && current !== null && !isInBackup(observation, current);
 }
 
 function startsSoon(assessment: Assessment, observation: Observation, { state }: ObserveInput): boolean {
@@ -106,6 +107,8 @@ function needsBackups(
   if (!isOnOnlineNode(assessment, observation)) return true;
   if (outdatedCopy(observation, current) !== undefined) return true;
   if (guest.mode !== 'protect') return false;
+  // No restart waits for this listing, and no move would repeat it.
+  if (!guest.failover.auto && hasBackupEnded(record, current, observation)) return true;
   const now = runtime.clock.now();
   const staysInPlace = !guest.failover.auto || (guest.failover.restart > 0 && record.restartedAt === null);
   // The advice to leave a sick node names the data loss.

@@ -119,6 +119,21 @@ for (const [timeout, verb] of [
         ),
     ));
 
+for (const seconds of [0, 12])
+  test(`a backup that ends during an outage is protected, and then nothing is listed: ${seconds} s`, () =>
+    new Unattended('a container', (text) => text.replace('auto: true', 'auto: false')).play(async (home) => {
+      const { lab, clock } = home.stage;
+      lab.storages.backupFaults.set(101, { writing: () => clock.sleep(400_000) });
+      await home.step('api POST /nodes/pve1/vzdump vmid=101 storage=nas mode=snapshot', 'wait 30s');
+      await home.minutes(1);
+      await home.step('break web', `listing of nas takes ${seconds}s`);
+      await home.minutes(8);
+      assert.match(home.record?.kept?.at(-1)?.volid ?? '', /-12_01_/);
+      await home.step('before /GET .*nas.content/: fix web');
+      await home.minutes(2);
+      assert.equal(home.node, undefined);
+    }));
+
 const usualStarts = new Map<string, number | null>();
 
 for (const [index, row] of ROWS.entries())
