@@ -66,8 +66,11 @@ export const ROWS: readonly Row[] = LAYOUTS.flatMap((layout) =>
 ).filter(canHappen);
 
 /**
- * The one exception: a target that is silent for minutes, with a copy that may run, is fenced like any failed node. No
+ * An exception: a target that is silent for minutes, with a copy that may run, is fenced like any failed node. No
  * unattended run powers a node on (invariant 5), and this home has no other target.
+ *
+ * A second one does not occur here, because this home polls once a minute. With faster polls, two restores can fail
+ * within the three minutes, which uses up `failover.maxPerDay` after a service failure.
  */
 export function mayFenceTarget({ step, trouble }: Row): boolean {
   return trouble === "the target's cable is out" && step === 'verify';
