@@ -8,6 +8,7 @@ import { counted } from '../../util/text.ts';
 import { DAY_MS, HOUR_MS } from '../../util/units.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { pass, fail } from '../gate.ts';
+import { withoutRolledBack } from '../health/counts.ts';
 import { sickNodeOf } from '../health/sick-node.ts';
 import { isProofSufficient, proofOf } from '../proof/proof.ts';
 
@@ -15,11 +16,8 @@ import { isProofSufficient, proofOf } from '../proof/proof.ts';
  * The guest's automatic failovers of the last 24 hours. Those with a future time count too: the clock was set back, so
  * their age is unknown.
  */
-export function failoversWithinDay(
-  { autoFailovers }: Pick<GuestState, 'autoFailovers'>,
-  now: number,
-): number[] {
-  return autoFailovers.filter((at) => now - at < DAY_MS);
+export function failoversWithinDay(record: GuestState, now: number): number[] {
+  return withoutRolledBack(record).filter((at) => now - at < DAY_MS);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Says for `status` what ProxWarden does next about a failing guest, and when. It reads only the state. Pure. */
 
-import { hasFailedOnSource, retryPauseMs } from '../../decide/brakes/failure-policy.ts';
+import { hasFailedWhileOnline, retryPauseMs } from '../../decide/brakes/failure-policy.ts';
 import { fenceBackoffMs } from '../../decide/gates/may-fence.ts';
 import { busyGraceLeftMs } from '../../decide/health/activity.ts';
 import { crashGraceEnd, graceLeftMs } from '../../decide/health/grace.ts';
@@ -48,7 +48,7 @@ function stepOf(
     return requiredLevel(failover) <= 1 || fencesOf(inventory, current).some(provesOff)
       ? 'failover'
       : 'alert';
-  if (undone?.repeats?.step === 'start') return 'start';
+  if (undone?.repeats?.step === 'start' && undone.operation === current.operation) return 'start';
   if (failover.restart < 1 || restartedAt !== null) return 'failover';
   return streak?.kind === 'stopped' ? 'start' : 'restart';
 }
@@ -68,7 +68,7 @@ function timeLeftMs(
   if (step !== 'alert' && streak?.kind === 'failing')
     waits.push(startGraceLeftMs(guest, record, now), busyGraceLeftMs(guest, record, now));
   const isOffline = streak?.kind === 'silent';
-  if (step === 'failover' && undone !== null && !(isOffline && hasFailedOnSource(undone)))
-    waits.push(undone.at + (isOffline ? fenceBackoffMs : retryPauseMs)(undone.times) - now);
+  if (step === 'failover' && undone !== null && !(isOffline && hasFailedWhileOnline(undone)))
+    waits.push(undone.at + (isOffline ? fenceBackoffMs(undone.times) : retryPauseMs(undone)) - now);
   return Math.max(...waits);
 }
