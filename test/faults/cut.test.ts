@@ -9,7 +9,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import * as z from 'zod';
 import type { QuickOrder } from '../../lib/lab/guests/shell.ts';
@@ -18,7 +18,6 @@ import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { here } from '../support/harness/programs.ts';
 import { Stage } from '../support/harness/stage.ts';
 import { playOn } from '../support/harness/steps.ts';
-import { inWorker, serve, Workers } from '../support/harness/workers.ts';
 import { TOKEN, WorldFile } from '../support/harness/world.ts';
 import { SOAK } from '../support/switches.ts';
 import { assertWell } from './staged.ts';
@@ -168,29 +167,14 @@ async function finish(name: string, number: number): Promise<void> {
   });
 }
 
-const Task = z.object({ name: z.string(), number: z.number() });
-
-if (inWorker)
-  serve(async (text) => {
-    const { name, number } = Task.parse(JSON.parse(text));
-    await finish(name, number);
-    return '';
-  });
-else {
-  const workers = new Workers(import.meta.url);
-  after(() => workers.close());
-
-  describe('resumes an operation that an earlier version left interrupted:', { concurrency: true }, () => {
-    const taken = new Set<string>();
-    for (const file of readdirSync(FOLDER).filter((one) => one.endsWith('.json.gz'))) {
-      const name = basename(file, '.json.gz');
-      for (const [number, { label }] of storyOf(name).cuts.entries()) {
-        if (taken.has(label) && number % 4 !== 0 && !SOAK) continue;
-        taken.add(label);
-        test(`${name}, ${label}`, async () => {
-          await workers.run(JSON.stringify({ name, number }));
-        });
-      }
+describe('resumes an operation that an earlier version left interrupted:', () => {
+  const taken = new Set<string>();
+  for (const file of readdirSync(FOLDER).filter((one) => one.endsWith('.json.gz'))) {
+    const name = basename(file, '.json.gz');
+    for (const [number, { label }] of storyOf(name).cuts.entries()) {
+      if (taken.has(label) && number % 4 !== 0 && !SOAK) continue;
+      taken.add(label);
+      test(`${name}, ${label}`, () => finish(name, number));
     }
-  });
-}
+  }
+});

@@ -10,21 +10,20 @@ import { openOperations } from '../../lib/state/operations.ts';
 import type { Stage } from '../support/harness/stage.ts';
 import type { StagedLab } from '../support/harness/staged-lab.ts';
 
-export const End = z.object({
+export interface End {
   /** The exit code of the last run. */
-  exit: z.number().nullable(),
-  copies: z.array(z.string()),
-  backups: z.array(z.string()),
+  readonly exit: number | null;
+  readonly copies: string[];
+  readonly backups: string[];
   /** The autostart blocks in the HA manager. */
-  guards: z.array(z.string()),
+  readonly guards: string[];
   /** Configs that were moved aside. */
-  aside: z.array(z.string()),
+  readonly aside: string[];
   /** The state's record of each guest. */
-  state: z.array(z.string()),
+  readonly state: string[];
   /** Journals of operations that have not ended. */
-  running: z.array(z.string()),
-});
-export type End = z.infer<typeof End>;
+  readonly running: string[];
+}
 
 const Config = z.object({ data: z.looseObject({ description: z.string().optional() }) });
 const Entries = z.object({

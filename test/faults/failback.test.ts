@@ -7,11 +7,10 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { hasRequestedStart } from '../../lib/model/phase.ts';
 import { numbers } from '../numbers.ts';
 import { readOperation } from '../support/harness/journals.ts';
-import { inWorker, serve, Workers } from '../support/harness/workers.ts';
 import { LOG_LINES, ONLY, RUNS, SEED, SOAK } from '../support/switches.ts';
 import { draw } from './draw.ts';
 import { Owner } from './random/default-setup/advice.ts';
@@ -31,7 +30,7 @@ const SAMPLE = [
 ];
 
 /** Returns the number of the failback's writing calls. A point without a node is an undisturbed failback. */
-async function play(point: string): Promise<string> {
+async function play(point: string): Promise<number> {
   const [setup, name = '', node, call, ms] = point.split(' ');
   const topology = TOPOLOGIES.find((one) => one === setup);
   assert.ok(topology !== undefined);
@@ -74,7 +73,7 @@ async function play(point: string): Promise<string> {
     }
     stage.check();
     assert.deepEqual([...home.faults], []);
-    return String(runner?.calls);
+    return runner?.calls ?? 0;
   } catch (error) {
     const log = stage.finish().split('\n').slice(-LOG_LINES);
     throw new Error([`ONLY='${point}': ${String(error)}`, ...log].join('\n'), { cause: error });
@@ -114,26 +113,21 @@ async function recover(home: Home, owner: Owner, name: string, node: string): Pr
   assert.equal(silence.serving(name)?.vmid, serving, `the return of ${node} has ended the serving copy`);
 }
 
-if (inWorker) serve(play);
-else
-  describe('a node fails during a failback', () => {
-    const workers = new Workers(import.meta.url, 1);
-    after(() => workers.close());
-    if (ONLY !== undefined || (!SOAK && RUNS === undefined)) {
-      for (const point of ONLY?.split(',') ?? SAMPLE)
-        test(point, async () => void (await workers.run(point)));
-      return;
-    }
-    const random = numbers(Number(SEED ?? 1));
-    for (const setup of TOPOLOGIES.flatMap((topology) => [`${topology} web`, `${topology} hass`]))
-      test(setup, async (t) => {
-        const calls = Array.from({ length: Number(await workers.run(setup)) }, (_, n) => n + 1);
-        const nodes = setup.startsWith('three-nodes') ? ['pve1', 'pve2', 'pve3'] : ['pve1', 'pve2'];
-        const all = nodes.flatMap((node) =>
-          calls.flatMap((call) => [0, 1000].map((ms) => `${setup} ${node} ${call} ${ms}`)),
-        );
-        t.diagnostic(`${all.length} points`);
-        for (const point of RUNS === undefined ? all : draw(all, Number(RUNS), random))
-          await t.test(point, async () => void (await workers.run(point)));
-      });
-  });
+describe('a node fails during a failback', () => {
+  if (ONLY !== undefined || (!SOAK && RUNS === undefined)) {
+    for (const point of ONLY?.split(',') ?? SAMPLE) test(point, async () => void (await play(point)));
+    return;
+  }
+  const random = numbers(Number(SEED ?? 1));
+  for (const setup of TOPOLOGIES.flatMap((topology) => [`${topology} web`, `${topology} hass`]))
+    test(setup, async (t) => {
+      const calls = Array.from({ length: await play(setup) }, (_, n) => n + 1);
+      const nodes = setup.startsWith('three-nodes') ? ['pve1', 'pve2', 'pve3'] : ['pve1', 'pve2'];
+      const all = nodes.flatMap((node) =>
+        calls.flatMap((call) => [0, 1000].map((ms) => `${setup} ${node} ${call} ${ms}`)),
+      );
+      t.diagnostic(`${all.length} points`);
+      for (const point of RUNS === undefined ? all : draw(all, Number(RUNS), random))
+        await t.test(point, async () => void (await play(point)));
+    });
+});

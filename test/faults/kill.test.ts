@@ -13,15 +13,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import * as z from 'zod';
 import { numbers } from '../numbers.ts';
 import { count } from '../support/contract/count.ts';
-import { inWorker, serve, Workers } from '../support/harness/workers.ts';
+import { failuresOf } from '../support/harness/failures.ts';
 import { ONLY, PART, SEED, SOAK } from '../support/switches.ts';
 import { draw, hasChanged } from './draw.ts';
 import { STORIES } from './stories.ts';
-import { Cut, tellCut, tellMeanwhile, tellUndisturbed, Undisturbed } from './tell.ts';
-import { Point } from './wire.ts';
+import { tellCut, tellMeanwhile, tellUndisturbed } from './tell.ts';
+import type { Point } from './wire.ts';
 import type { Bundle } from './world.ts';
 
 const [PART_NUMBER = 1, PARTS = 1] = (PART ?? '1/1').split('/').map(Number);
@@ -33,28 +32,6 @@ const STORIES_DRAWN = 3;
 const POINTS_DRAWN = 2;
 /** How many more points of the first story are tested, besides those that change something for later runs. */
 const FIRST_DRAWN = 4;
-
-const Task = z.object({
-  bundle: z.custom<Bundle>(),
-  story: z.number(),
-  /** null: nothing is killed. */
-  cut: z
-    .union([
-      z.object({ undisturbed: Undisturbed, cut: Cut }),
-      z.object({ point: Point, meanwhile: z.array(z.string()) }),
-    ])
-    .nullable(),
-});
-type Task = z.infer<typeof Task>;
-
-async function tell({ bundle, story: index, cut }: Task): Promise<unknown> {
-  const story = STORIES[index];
-  assert.ok(story !== undefined);
-  if (cut === null) return tellUndisturbed(story, bundle);
-  if ('cut' in cut) await tellCut(story, bundle, cut.undisturbed, cut.cut);
-  else await tellMeanwhile(story, bundle, cut.point, cut.meanwhile);
-  return null;
-}
 
 /** The stories to play, and how many of their points are taken. */
 function chosen(): { index: number; name: string; choose: (points: readonly Point[]) => readonly Point[] }[] {
@@ -93,72 +70,58 @@ function isMeant(_: unknown, index: number): boolean {
   return index % PARTS === PART_NUMBER - 1;
 }
 
-function nameOf(cut: Task['cut'] | undefined): string {
-  if (cut == null) return 'no point';
-  return 'cut' in cut
-    ? JSON.stringify(cut.cut)
-    : `${JSON.stringify(cut.point)}, then ${cut.meanwhile.join(', ')}`;
-}
-
-if (inWorker) serve(async (text) => JSON.stringify(await tell(Task.parse(JSON.parse(text)))));
-else killAll();
-
-function killAll(): void {
-  const workers = new Workers(import.meta.url);
+describe('recovers from a kill at any point of', () => {
   let folder = '';
   let bundle: Bundle;
   let tried = 0;
   let moved = 0;
-  const told = async (task: Omit<Task, 'bundle'>): Promise<unknown> =>
-    JSON.parse(await workers.run(JSON.stringify({ bundle, ...task })));
-
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), 'proxwarden-kill-'));
     const { makeBundle } = await import('./bundle.ts');
     bundle = await makeBundle(folder);
   });
-  after(async () => {
-    await workers.close();
-    rmSync(folder, { recursive: true, force: true });
-  });
+  after(() => rmSync(folder, { recursive: true, force: true }));
 
-  describe('recovers from a kill at any point of', () => {
-    for (const { index, name, choose } of chosen())
-      test(name, async (t) => {
-        const undisturbed = Undisturbed.parse(await told({ story: index, cut: null }));
-        const points = choose(undisturbed.points).filter(isMeant);
-        const brief = { ...undisturbed, points: [] };
-        const again = numbers(SAMPLE_SEED + index);
-        const cuts = points.map((point) => {
-          // Some of the next runs are killed, too.
-          const number = SOAK && again() < 0.125 ? Math.ceil(again() * undisturbed.points.length) : null;
-          return { undisturbed: brief, cut: { point, again: number } };
-        });
-        const others = SOAK
-          ? undisturbed.points
-              .filter(hasChanged)
-              .flatMap((point) =>
-                (STORIES[index]?.meanwhile ?? []).map((steps) => ({ point, meanwhile: [...steps] })),
-              )
-              .filter(isMeant)
-          : [];
-        const all = [...cuts, ...others];
-        const results = await Promise.allSettled(all.map((cut) => told({ story: index, cut })));
-        const failures = results.flatMap((r, n) =>
-          r.status === 'rejected' ? [`killed at ${nameOf(all[n])}: ${String(r.reason)}`] : [],
-        );
-        tried += points.length;
-        moved += others.length;
-        t.diagnostic(`${points.length} of ${undisturbed.points.length} kill points`);
-        assert.equal(
-          failures.length,
-          0,
-          `${failures.length} of ${all.length} failed:\n${failures.map((f) => f.split('\n')[0]).join('\n')}\n${failures.join('\n\n').slice(0, 60_000)}`,
-        );
-      });
-    test('summary', (t) => {
-      count(t, `${tried} points at which a process was killed`);
-      if (SOAK) count(t, `${moved} of them repeated with another event before the next run`);
+  for (const { index, name, choose } of chosen())
+    test(name, async (t) => {
+      const story = STORIES[index] ?? assert.fail(name);
+      const undisturbed = await tellUndisturbed(story, bundle);
+      const points = choose(undisturbed.points).filter(isMeant);
+      const again = numbers(SAMPLE_SEED + index);
+      // Some of the next runs are killed, too.
+      const cuts = points.map((point) => ({
+        point,
+        again: SOAK && again() < 0.125 ? Math.ceil(again() * undisturbed.points.length) : null,
+      }));
+      const others = SOAK
+        ? undisturbed.points
+            .filter(hasChanged)
+            .flatMap((point) => (story.meanwhile ?? []).map((steps) => ({ point, steps })))
+            .filter(isMeant)
+        : [];
+      const failures = [
+        ...(await failuresOf(
+          cuts,
+          (cut) => tellCut(story, bundle, undisturbed, cut),
+          (cut) => `killed at ${JSON.stringify(cut)}: `,
+        )),
+        ...(await failuresOf(
+          others,
+          ({ point, steps }) => tellMeanwhile(story, bundle, point, steps),
+          ({ point, steps }) => `killed at ${JSON.stringify(point)}, then ${steps.join(', ')}: `,
+        )),
+      ];
+      tried += points.length;
+      moved += others.length;
+      t.diagnostic(`${points.length} of ${undisturbed.points.length} kill points`);
+      assert.equal(
+        failures.length,
+        0,
+        `${failures.length} of ${cuts.length + others.length} failed:\n${failures.map((f) => f.split('\n')[0]).join('\n')}\n${failures.join('\n\n').slice(0, 60_000)}`,
+      );
     });
+  test('summary', (t) => {
+    count(t, `${tried} points at which a process was killed`);
+    if (SOAK) count(t, `${moved} of them repeated with another event before the next run`);
   });
-}
+});

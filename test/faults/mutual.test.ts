@@ -5,13 +5,12 @@
  */
 
 import assert from 'node:assert/strict';
-import { after, test } from 'node:test';
-import * as z from 'zod';
+import { test } from 'node:test';
 import { numbers } from '../numbers.ts';
 import { count } from '../support/contract/count.ts';
+import { failuresOf } from '../support/harness/failures.ts';
 import { Stage } from '../support/harness/stage.ts';
 import { playOn } from '../support/harness/steps.ts';
-import { inWorker, serve, Workers } from '../support/harness/workers.ts';
 import { ONLY, RUNS, SEED, SOAK } from '../support/switches.ts';
 import { draw } from './draw.ts';
 import { playMutual } from './random/play-mutual.ts';
@@ -20,13 +19,19 @@ import { mutualWorldOf } from './random/standalone-worlds.ts';
 const POLL = ['cron on pve1 pve2', 'join'];
 const MOVED = ['on pve1: run failover web --planned --yes', ...POLL];
 
+interface Story {
+  readonly node: string;
+  readonly before: readonly string[];
+  readonly cut: string;
+}
+
 /** `web` is at home on pve1. `node` runs the command. */
-const STORIES = [
+const STORIES: readonly Story[] = [
   { node: 'pve2', before: ['kill pve1'], cut: 'failover --node pve1 --confirm-off pve1 --yes' },
   { node: 'pve1', before: [], cut: 'failover web --planned --yes' },
   { node: 'pve2', before: MOVED, cut: 'failback web --yes' },
   { node: 'pve2', before: [...MOVED, 'kill pve2', 'revive pve2', 'wait 30s'], cut: 'check-and-failover' },
-] as const;
+];
 
 function faultsFor(node: string): string[] {
   const other = node === 'pve1' ? 'pve2' : 'pve1';
@@ -44,7 +49,7 @@ function faultsFor(node: string): string[] {
 const world = () => mutualWorldOf({ isVm: [false, false], threshold: 1, restart: 1 });
 
 /** The points of the undisturbed command: `write 1`, …, `call 1`, … */
-function pointsOf({ node, before, cut }: (typeof STORIES)[number]): Promise<string[]> {
+function pointsOf({ node, before, cut }: Story): Promise<string[]> {
   const { world: file, inventory, prepared } = world();
   const stage = new Stage(file, { inventory });
   return playOn(stage, async (step) => {
@@ -58,48 +63,31 @@ function pointsOf({ node, before, cut }: (typeof STORIES)[number]): Promise<stri
   });
 }
 
-const Task = z.union([z.number(), z.array(z.string())]);
-
-async function work(task: z.infer<typeof Task>): Promise<unknown> {
-  if (typeof task !== 'number') return playMutual(world(), task);
-  const story = STORIES[task];
-  assert.ok(story !== undefined);
-  return pointsOf(story);
-}
-
-if (inWorker) serve(async (text) => JSON.stringify(await work(Task.parse(JSON.parse(text)))));
-else {
-  const workers = new Workers(import.meta.url);
-  after(() => workers.close());
-  const random = numbers(Number(SEED ?? '20261122'));
-  for (const [index, { node, before, cut }] of STORIES.entries())
-    test(`a mutual pair recovers from a fault at any point of ${cut}`, async (t) => {
-      const points = z.array(z.string()).parse(JSON.parse(await workers.run(String(index))));
-      const all = points.flatMap((point) => faultsFor(node).map((fault) => `at ${point}: ${fault}`));
-      const faults =
-        SOAK || ONLY !== undefined
-          ? all.filter((fault) => new RegExp(ONLY ?? '').test(`${cut} ${fault}`))
-          : draw(all, Number(RUNS ?? '1'), random);
-      const failures = await Promise.all(
-        faults.map((fault) => {
-          // The command begins shortly before a poll, and the operator confirms whichever node has failed.
-          const steps = [
-            ...before,
-            'wait 50s',
-            fault,
-            `on ${node}: run ${cut} &`,
-            'cron on pve1 pve2, 2 times',
-            'on pve1: word that pve2 is off',
-            'on pve2: word that pve1 is off',
-            ...POLL,
-          ];
-          return workers.run(JSON.stringify(steps)).then(
-            () => [],
-            (error: unknown) => [`${fault}: ${String(error)}`],
-          );
-        }),
-      );
-      count(t, `${faults.length} of ${all.length} faults in a mutual pair`);
-      assert.equal(failures.flat().length, 0, failures.flat().join('\n\n'));
-    });
-}
+const random = numbers(Number(SEED ?? '20261122'));
+for (const { node, before, cut } of STORIES)
+  test(`a mutual pair recovers from a fault at any point of ${cut}`, async (t) => {
+    const points = await pointsOf({ node, before, cut });
+    const all = points.flatMap((point) => faultsFor(node).map((fault) => `at ${point}: ${fault}`));
+    const faults =
+      SOAK || ONLY !== undefined
+        ? all.filter((fault) => new RegExp(ONLY ?? '').test(`${cut} ${fault}`))
+        : draw(all, Number(RUNS ?? '1'), random);
+    // The command begins shortly before a poll, and the operator confirms whichever node has failed.
+    const stepsWith = (fault: string): string[] => [
+      ...before,
+      'wait 50s',
+      fault,
+      `on ${node}: run ${cut} &`,
+      'cron on pve1 pve2, 2 times',
+      'on pve1: word that pve2 is off',
+      'on pve2: word that pve1 is off',
+      ...POLL,
+    ];
+    const failures = await failuresOf(
+      faults,
+      (fault) => playMutual(world(), stepsWith(fault)),
+      (fault) => `${fault}: `,
+    );
+    count(t, `${faults.length} of ${all.length} faults in a mutual pair`);
+    assert.equal(failures.length, 0, failures.join('\n\n'));
+  });

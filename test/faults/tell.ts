@@ -2,29 +2,26 @@
 
 import assert from 'node:assert/strict';
 import { utimesSync } from 'node:fs';
-import * as z from 'zod';
 import { plain } from '../support/harness/programs.ts';
 import { type Stage } from '../support/harness/stage.ts';
 import { temps } from './end.ts';
-import { assertSameEnd, assertWell, hooksUnderWay, onStage, tellWhole, Told } from './staged.ts';
+import { assertSameEnd, assertWell, hooksUnderWay, onStage, tellWhole, type Told } from './staged.ts';
 import type { Story } from './story.ts';
-import { Point } from './wire.ts';
+import type { Point } from './wire.ts';
 import { inProcess, type Bundle } from './world.ts';
 
 /** The result when nothing is killed. */
-export const Undisturbed = Told.extend({
+export interface Undisturbed extends Told {
   /** Where a process can be killed, in order. */
-  points: z.array(Point),
-});
-export type Undisturbed = z.infer<typeof Undisturbed>;
+  readonly points: readonly Point[];
+}
 
 /** Where it is killed. */
-export const Cut = z.object({
-  point: Point,
+interface Cut {
+  readonly point: Point;
   /** The number of the point at which the next run is killed, too, if it gets there. */
-  again: z.number().nullable(),
-});
-export type Cut = z.infer<typeof Cut>;
+  readonly again: number | null;
+}
 
 export async function tellUndisturbed(story: Story, bundle: Bundle): Promise<Undisturbed> {
   const points: Point[] = [];

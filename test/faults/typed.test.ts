@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
 import { selectedScenarios } from '../support/harness/names.ts';
@@ -15,7 +15,6 @@ import { Recordings } from '../support/harness/recording.ts';
 import { loadScenario } from '../support/harness/scenario.ts';
 import { Stage } from '../support/harness/stage.ts';
 import { carryOut } from '../support/harness/steps.ts';
-import { inWorker, serve, Workers } from '../support/harness/workers.ts';
 
 /** The codes of InputError and BlockedError: the command refuses, whatever the world is like. */
 const REFUSED = [2, 4];
@@ -27,11 +26,10 @@ const BLOCKED_DRY_RUN = /^proxwarden failover .*--dry-run$/;
 /** The service recovered while the command that gave the advice was still running. */
 const NEEDLESS = / is healthy \(/;
 
-const Advice = z.object({ scenario: z.string(), text: z.string() });
-type Advice = z.infer<typeof Advice>;
-
-if (inWorker) serve(async (task) => typed(Advice.parse(JSON.parse(task))));
-else tell();
+interface Advice {
+  readonly scenario: string;
+  readonly text: string;
+}
 
 /** Removes the parts of an advice that differ from one place to the next. */
 function kindOf(text: string): string {
@@ -74,21 +72,15 @@ function shownIn(scenario: string, log: string): (Advice & { readonly at: number
   return log.split('\n').flatMap((line, at) => advicesIn(line).map((text) => ({ scenario, text, at })));
 }
 
-function tell(): void {
+describe('advised commands are accepted', () => {
   const kinds = new Map<string, Advice>();
   const recordings = new Recordings();
   const shown = selectedScenarios().flatMap((name) => shownIn(name, recordings.log(name)));
   for (const { scenario, text } of shown.toSorted((a, b) => a.at - b.at))
     if (!kinds.has(kindOf(text))) kinds.set(kindOf(text), { scenario, text });
-  const workers = new Workers(import.meta.url);
-  after(() => workers.close());
-  describe('advised commands are accepted', { concurrency: true }, () => {
-    for (const advice of kinds.values())
-      test(`${advice.scenario}: ${advice.text}`, async () => {
-        assert.equal(await workers.run(JSON.stringify(advice)), '');
-      });
-  });
-}
+  for (const advice of kinds.values())
+    test(`${advice.scenario}: ${advice.text}`, async () => assert.equal(await typed(advice), ''));
+});
 
 /** Plays the story up to the advice, and runs its commands. Resolves to the refusals with their reasons; empty: there are none. */
 async function typed({ scenario: name, text }: Advice): Promise<string> {

@@ -61,7 +61,6 @@ const steps = fc.oneof(
 );
 
 testRandomStories({
-  file: import.meta.url,
   title: 'garbled API responses break no rule and lose no guest',
   steps,
   fixed: { seeds: [1], runs: 2 },

@@ -3,9 +3,8 @@
  * and `ONLY=pattern` those whose title matches.
  */
 
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { fc } from '../../seeded.ts';
-import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { ONLY, SOAK } from '../../support/switches.ts';
 import { TOPOLOGIES } from '../random/default-setup/setups.ts';
 import { playObstacle } from './play.ts';
@@ -34,12 +33,6 @@ function selected(): string[] {
         .flat();
 }
 
-if (inWorker)
-  serve((title) => CELLS.get(title)?.() ?? Promise.reject(new Error(`no such obstacle: ${title}`)));
-else {
-  const workers = new Workers(import.meta.url);
-  after(() => workers.close());
-  describe('the advice of a refusal recovers the guest', { concurrency: true }, () => {
-    for (const title of selected()) test(title, async () => void (await workers.run(title)));
-  });
-}
+describe('the advice of a refusal recovers the guest', () => {
+  for (const title of selected()) test(title, async () => void (await CELLS.get(title)?.()));
+});

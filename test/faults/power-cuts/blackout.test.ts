@@ -6,9 +6,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import { loadInventory } from '../../../lib/inventory/load.ts';
-import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import type { WorldFile } from '../../support/harness/world.ts';
 import { SEED, SOAK } from '../../support/switches.ts';
 import { Home, ONE_POLL, SERVICE } from '../random/default-setup/home.ts';
@@ -142,20 +141,13 @@ function titleOf({ setup, apps, starts, isAutomatic, isBroken }: Story): string 
   return `${layout}, ${apps} more containers (${starts}), auto: ${isAutomatic}${isBroken ? ', one stays down' : ''}`;
 }
 
-if (inWorker)
-  serve((seed) => {
-    const story = storyOf(Number(seed));
-    const home = new Home(story.setup, worldOf(story));
-    return faultOf(home, () => playStory(home, story));
-  });
-else
-  describe('a blackout of all nodes', () => {
-    const workers = new Workers(import.meta.url, 1);
-    after(() => workers.close());
-    const seeds = SOAK ? Array.from({ length: 20 }, (_, n) => n + 1) : SAMPLE;
-    for (const seed of SEED?.split(',').map(Number) ?? seeds)
-      test(`SEED=${seed}: ${titleOf(storyOf(seed))}`, async () => {
-        const fault = await workers.run(String(seed));
-        assert.ok(fault === '', fault);
-      });
-  });
+describe('a blackout of all nodes', () => {
+  const seeds = SOAK ? Array.from({ length: 20 }, (_, n) => n + 1) : SAMPLE;
+  for (const seed of SEED?.split(',').map(Number) ?? seeds)
+    test(`SEED=${seed}: ${titleOf(storyOf(seed))}`, async () => {
+      const story = storyOf(seed);
+      const home = new Home(story.setup, worldOf(story));
+      const fault = await faultOf(home, () => playStory(home, story));
+      assert.ok(fault === '', fault);
+    });
+});

@@ -4,10 +4,9 @@
  */
 
 import assert from 'node:assert/strict';
-import { after, describe, test } from 'node:test';
+import { describe, test } from 'node:test';
 import * as z from 'zod';
 import { count } from '../../support/contract/count.ts';
-import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { ONLY, SOAK } from '../../support/switches.ts';
 import type { Home } from '../random/default-setup/home.ts';
 import {
@@ -72,17 +71,8 @@ const STORIES: Readonly<Record<string, (home: Home) => Promise<void>>> = {
   },
 };
 
-async function play(task: string): Promise<string> {
-  if (task === 'points') {
-    const points = await allPoints();
-    return points.map(({ kind, number, afterSeconds }) => `${kind}:${number}:${afterSeconds}`).join();
-  }
-  const story = STORIES[task];
-  if (story !== undefined) {
-    const home = await afterFailure();
-    return faultOf(home, () => story(home));
-  }
-  const [kind, number, seconds = '0'] = task.split(':');
+function playAt(point: string): Promise<string> {
+  const [kind, number, seconds = '0'] = point.split(':');
   return playPoint({
     kind: z.enum(['write', 'call']).parse(kind),
     number: Number(number),
@@ -90,22 +80,25 @@ async function play(task: string): Promise<string> {
   });
 }
 
-if (inWorker) serve(play);
-else
-  describe('the survivor loses power', () => {
-    const workers = new Workers(import.meta.url, 1);
-    after(() => workers.close());
-    const expectNoFault = async (task: string): Promise<void> => {
-      const fault = await workers.run(task);
+describe('the survivor loses power', () => {
+  for (const [name, story] of ONLY === undefined ? Object.entries(STORIES) : [])
+    test(name, async () => {
+      const home = await afterFailure();
+      const fault = await faultOf(home, () => story(home));
       assert.ok(fault === '', fault);
-    };
-    for (const name of ONLY === undefined ? Object.keys(STORIES) : []) test(name, () => expectNoFault(name));
-
-    test('at each write of the failover', async (t) => {
-      const all = (ONLY ?? (await workers.run('points'))).split(',');
-      const isSample = ONLY === undefined && !SOAK;
-      const points = all.filter((_, n) => !isSample || n % SAMPLE_EVERY === SAMPLE_EVERY / 2);
-      for (const point of points) await t.test(`ONLY=${point}`, () => expectNoFault(point));
-      count(t, `${points.length} of ${all.length} power cuts of the remaining node`);
     });
+
+  test('at each write of the failover', async (t) => {
+    const all =
+      ONLY?.split(',') ??
+      (await allPoints()).map(({ kind, number, afterSeconds }) => `${kind}:${number}:${afterSeconds}`);
+    const isSample = ONLY === undefined && !SOAK;
+    const points = all.filter((_, n) => !isSample || n % SAMPLE_EVERY === SAMPLE_EVERY / 2);
+    for (const point of points)
+      await t.test(`ONLY=${point}`, async () => {
+        const fault = await playAt(point);
+        assert.ok(fault === '', fault);
+      });
+    count(t, `${points.length} of ${all.length} power cuts of the remaining node`);
   });
+});

@@ -6,8 +6,7 @@
 
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
-import { after, describe, test } from 'node:test';
-import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { describe, test } from 'node:test';
 import { LOG_LINES, RUNS, SEED, SOAK } from '../../support/switches.ts';
 import { TOPOLOGIES } from './default-setup/setups.ts';
 import { drawStory, drawYear, playStory, titleOf, type Story } from './default-setup/story.ts';
@@ -29,21 +28,11 @@ function tasks(): string[] {
   return [...seeds.map(String), ...(SOAK ? TOPOLOGIES : [])];
 }
 
-/** Returns the violations, with the log up to the first one. */
-async function play(task: string): Promise<string> {
-  const { faults, log } = await playStory(storyOf(task));
-  const lines = log.slice(0, log.indexOf(' FAULT ')).split('\n');
-  return faults.length === 0 ? '' : [...faults, ...lines.slice(-LOG_LINES)].join('\n');
-}
-
-if (inWorker) serve(play);
-else
-  describe('the default setup', { concurrency: true }, () => {
-    const workers = new Workers(import.meta.url, newStories === undefined ? 1 : 2);
-    after(() => workers.close());
-    for (const task of tasks())
-      test(`SEED=${task}: ${titleOf(storyOf(task))}`, async () => {
-        const report = await workers.run(task);
-        assert.ok(report === '', report);
-      });
-  });
+describe('the default setup', () => {
+  for (const task of tasks())
+    test(`SEED=${task}: ${titleOf(storyOf(task))}`, async () => {
+      const { faults, log } = await playStory(storyOf(task));
+      const before = log.slice(0, log.indexOf(' FAULT ')).split('\n').slice(-LOG_LINES);
+      assert.ok(faults.length === 0, [...faults, ...before].join('\n'));
+    });
+});

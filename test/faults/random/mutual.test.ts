@@ -9,7 +9,6 @@ import { mutualWorld } from './standalone-worlds.ts';
 import { testRandomStories } from './stories.ts';
 
 testRandomStories({
-  file: import.meta.url,
   title: 'in a mutual pair, no invariant is violated and no guest stays down without an alert',
   worlds: mutualWorld,
   steps: mutualSteps,

@@ -6,11 +6,9 @@
 
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import * as fc from 'fast-check';
-import * as z from 'zod';
 import { count } from '../../support/contract/count.ts';
-import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { RUNS } from '../../support/switches.ts';
 import { NIGHTS, ordinaryStory, PACES, playDeath, playOrdinary } from './ordinary.ts';
 
@@ -19,45 +17,36 @@ const MISSED: Readonly<Record<string, RegExp>> = {
   'a typo in the entry of the affected guest': /inventory/,
 };
 
-const Task = z.object({ pace: z.enum(['minute', 'quick', 'quick without grace periods']), seed: z.number() });
-const Found = z.array(z.string());
 const runs = Number(RUNS ?? '0');
+const seeds = runs === 0 ? [1] : Array.from({ length: runs }, () => randomInt(2 ** 31));
 
-if (inWorker)
-  serve(async (text) => {
-    const { pace, seed } = Task.parse(JSON.parse(text));
+async function failovers(pace: keyof typeof PACES, of: readonly number[]): Promise<string[]> {
+  const all: string[] = [];
+  for (const seed of of) {
     const [story = []] = fc.sample(ordinaryStory, { seed, numRuns: 1 });
     const found = await playOrdinary(story, PACES[pace]).catch((error: unknown) => {
       throw new Error(`with the seed ${seed}: ${JSON.stringify(story)}`, { cause: error });
     });
-    return JSON.stringify(found.map((one) => `${one}\n${JSON.stringify(story)}`));
-  });
-else tell();
-
-function tell(): void {
-  const workers = new Workers(import.meta.url);
-  after(() => workers.close());
-  const seeds = runs === 0 ? [1] : Array.from({ length: runs }, () => randomInt(2 ** 31));
-  const failovers = async (pace: keyof typeof PACES, of: readonly number[]): Promise<string[]> => {
-    const told = await Promise.all(of.map((seed) => workers.run(JSON.stringify({ pace, seed }))));
-    return told.flatMap((text) => Found.parse(JSON.parse(text)));
-  };
-  test('ordinary disturbances cause no failover at either poll interval', async (t) => {
-    const [minute, quick] = [await failovers('minute', seeds), await failovers('quick', seeds)];
-    count(
-      t,
-      `false failovers: ${minute.length} with a run a minute, ${quick.length} with polls every ten seconds, in ${seeds.length * 8} ordinary troubles each`,
-    );
-    assert.deepEqual([...minute, ...quick], []);
-  });
-  test('the same disturbances cause failovers without the grace periods', async () => {
-    assert.notEqual((await failovers('quick without grace periods', [1])).length, 0);
-  });
-  for (const [night, steps] of Object.entries(NIGHTS))
-    test(`a node failure is handled despite ${night}`, async () => {
-      const told = await playDeath(steps, PACES.minute);
-      const missed = MISSED[night];
-      if (missed === undefined) assert.equal(told, 'runs');
-      else assert.match(told, missed);
-    });
+    all.push(...found.map((one) => `${one}\n${JSON.stringify(story)}`));
+  }
+  return all;
 }
+
+test('ordinary disturbances cause no failover at either poll interval', async (t) => {
+  const [minute, quick] = [await failovers('minute', seeds), await failovers('quick', seeds)];
+  count(
+    t,
+    `false failovers: ${minute.length} with a run a minute, ${quick.length} with polls every ten seconds, in ${seeds.length * 8} ordinary troubles each`,
+  );
+  assert.deepEqual([...minute, ...quick], []);
+});
+test('the same disturbances cause failovers without the grace periods', async () => {
+  assert.notEqual((await failovers('quick without grace periods', [1])).length, 0);
+});
+for (const [night, steps] of Object.entries(NIGHTS))
+  test(`a node failure is handled despite ${night}`, async () => {
+    const told = await playDeath(steps, PACES.minute);
+    const missed = MISSED[night];
+    if (missed === undefined) assert.equal(told, 'runs');
+    else assert.match(told, missed);
+  });

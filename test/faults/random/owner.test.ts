@@ -80,7 +80,6 @@ function volume({ vmid }: { readonly vmid: number }, index: number): string {
 }
 
 testRandomStories({
-  file: import.meta.url,
   title: 'whatever the owner does in Proxmox VE, no invariant is violated',
   worlds: randomWorld.map(withVolumes).map((drawn) => {
     const { world, containers } = drawn;

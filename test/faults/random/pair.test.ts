@@ -8,7 +8,6 @@ import { pairWorld } from './standalone-worlds.ts';
 import { testRandomStories } from './stories.ts';
 
 testRandomStories({
-  file: import.meta.url,
   title: 'in a pair, no invariant is violated and no guest is lost',
   worlds: pairWorld,
   steps: randomSteps.map((steps) =>

@@ -10,7 +10,6 @@ import { testRandomStories } from './stories.ts';
 import { randomWorldWithJob } from './worlds.ts';
 
 testRandomStories({
-  file: import.meta.url,
   title: 'in a cluster, no invariant is violated and no guest is lost',
   worlds: randomWorldWithJob,
   steps: randomSteps,

@@ -8,7 +8,6 @@ import { standaloneWorld } from './standalone-worlds.ts';
 import { testRandomStories } from './stories.ts';
 
 testRandomStories({
-  file: import.meta.url,
   title: 'on two stand-alone nodes, no invariant is violated and no guest is lost',
   worlds: standaloneWorld,
   // Proxmox VE migrates only within a cluster.

@@ -1,35 +1,24 @@
-/**
- * Plays random stories in worker threads. A story that fails is shortened, and printed with the command that replays it. A test
- * file that calls `testRandomStories` is also loaded as a worker.
- */
+/** Plays random stories. A story that fails is shortened, and printed with the command that replays it. */
 
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import * as fc from 'fast-check';
-import * as z from 'zod';
 import { count } from '../../support/contract/count.ts';
-import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { failuresOf } from '../../support/harness/failures.ts';
 import { RUNS, SEED, SEED_PATH, SHRINK, SOAK } from '../../support/switches.ts';
 import { fitted } from './acts.ts';
 import { playMutual } from './play-mutual.ts';
-import { playRandom } from './play.ts';
+import { playRandom, type Told } from './play.ts';
 import { randomWorld, type RandomWorld } from './worlds.ts';
 
-const Task = z.object({ seed: z.number(), runs: z.number(), path: z.string().optional() });
-type Task = z.infer<typeof Task>;
-const Sums = z.object({
-  runs: z.number(),
-  steps: z.number(),
-  faults: z.number(),
-  operations: z.number(),
-  failovers: z.number(),
-  standbys: z.number(),
-  held: z.number(),
-  garbled: z.number(),
-  home: z.number(),
-});
-export type Sums = z.infer<typeof Sums>;
+interface Task {
+  readonly seed: number;
+  readonly runs: number;
+  readonly path?: string | undefined;
+}
+
+export type Sums = Told & { runs: number };
 
 const NONE: Sums = {
   runs: 0,
@@ -55,8 +44,6 @@ const KEYS = [
 ] as const;
 
 export interface Stories {
-  /** `import.meta.url` of the test file. */
-  readonly file: string;
   readonly title: string;
   /** Default: one cluster. */
   readonly worlds?: fc.Arbitrary<RandomWorld>;
@@ -76,8 +63,7 @@ function storyOf(world: RandomWorld, steps: readonly string[]): string[] {
   return steps.map((step) => fitted(step, world));
 }
 
-async function playAll(stories: Stories, { seed, runs, path }: Task): Promise<Sums> {
-  const sums = { ...NONE };
+async function playAll(stories: Stories, { seed, runs, path }: Task, sums: Sums): Promise<void> {
   const result = await fc.check(
     fc.asyncProperty(
       fc.record({ world: stories.worlds ?? randomWorld, steps: stories.steps }),
@@ -94,7 +80,7 @@ async function playAll(stories: Stories, { seed, runs, path }: Task): Promise<Su
       ...(path === undefined ? {} : { path }),
     },
   );
-  if (!result.failed || result.counterexample === null) return sums;
+  if (!result.failed || result.counterexample === null) return;
   const { world, steps } = result.counterexample[0];
   const error = result.errorInstance instanceof Error ? result.errorInstance.message : 'it failed';
   const { words } = stories;
@@ -127,21 +113,9 @@ function tasks({ soakRuns = 0, fixed, regressions = [] }: Stories): Task[] {
 
 /** Defines a test that plays all stories. */
 export function testRandomStories(stories: Stories): void {
-  if (inWorker) {
-    serve(async (task) => JSON.stringify(await playAll(stories, Task.parse(JSON.parse(task)))));
-    return;
-  }
-  const workers = new Workers(stories.file);
-  after(() => workers.close());
   test(stories.title, async (t) => {
-    const done = await Promise.allSettled(tasks(stories).map((task) => workers.run(JSON.stringify(task))));
-    const failures = done.flatMap((d) => (d.status === 'rejected' ? [String(d.reason)] : []));
     const sums = { ...NONE };
-    for (const promiseSettledResult of done)
-      if (promiseSettledResult.status === 'fulfilled') {
-        const told = Sums.parse(JSON.parse(promiseSettledResult.value));
-        for (const key of KEYS) sums[key] += told[key];
-      }
+    const failures = await failuresOf(tasks(stories), (task) => playAll(stories, task, sums));
     count(t, `${stories.told(sums)}, violations: ${failures.length}`);
     assert.equal(failures.length, 0, failures.join('\n\n'));
   });

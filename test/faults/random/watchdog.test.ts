@@ -5,8 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
-import { after, describe, test } from 'node:test';
-import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { describe, test } from 'node:test';
 import { LOG_LINES, RUNS, SEED } from '../../support/switches.ts';
 import { drawWatchdogStory, playWatchdogStory } from './default-setup/watchdog-story.ts';
 
@@ -16,19 +15,13 @@ const SEEDS =
     ? (SEED ?? '1337612691,1509291040').split(',')
     : Array.from({ length: Number(RUNS) }, () => String(randomInt(2 ** 31)));
 
-if (inWorker)
-  serve(async (seed) => {
-    const { faults, log } = await playWatchdogStory(drawWatchdogStory(Number(seed)));
-    const before = log.slice(0, log.indexOf(' FAULT ')).split('\n').slice(-LOG_LINES);
-    return faults.length === 0 ? '' : [...faults, ...before].join('\n');
-  });
-else
-  describe('watchdog fencing', () => {
-    const workers = new Workers(import.meta.url, 1);
-    after(() => workers.close());
-    for (const seed of SEEDS)
-      test(`SEED=${seed}: ${Object.values(drawWatchdogStory(Number(seed))).join(', ')}`, async () => {
-        const report = await workers.run(seed);
-        assert.ok(report === '', report);
-      });
-  });
+describe('watchdog fencing', () => {
+  for (const seed of SEEDS) {
+    const story = drawWatchdogStory(Number(seed));
+    test(`SEED=${seed}: ${Object.values(story).join(', ')}`, async () => {
+      const { faults, log } = await playWatchdogStory(story);
+      const before = log.slice(0, log.indexOf(' FAULT ')).split('\n').slice(-LOG_LINES);
+      assert.ok(faults.length === 0, [...faults, ...before].join('\n'));
+    });
+  }
+});

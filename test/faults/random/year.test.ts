@@ -8,35 +8,30 @@
 import assert from 'node:assert/strict';
 import { lstatSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { archiveOf } from '../../../lib/model/cluster/volid.ts';
-import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { RECORD, SOAK } from '../../support/switches.ts';
 import { dayOf, Year } from './year.ts';
 
 const DAYS = SOAK ? 365 : 28;
 const MESSAGES = join('test', 'faults', 'random', 'year.txt');
 
-if (inWorker) serve(play);
-else {
-  // Set before the worker starts, which takes over the machine's time zone.
+test(`${DAYS} days end with everything protected, and nothing piled up`, async (t) => {
+  const { TZ } = process.env;
   process.env['TZ'] = 'Europe/Berlin';
-  const workers = new Workers(import.meta.url);
-  after(() => workers.close());
-  test(`${DAYS} days end with everything protected, and nothing piled up`, async () => {
-    const told = await workers.run(String(DAYS));
-    if (SOAK && RECORD) writeFileSync(MESSAGES, told);
-    const expected = readFileSync(MESSAGES, 'utf8')
-      .split('\n')
-      .filter((line) => line !== '' && dayOf(line) <= DAYS);
-    assert.deepEqual(told.trimEnd().split('\n'), expected);
-  });
-}
+  t.after(() => Object.assign(process.env, { TZ }));
+  const told = await play();
+  if (SOAK && RECORD) writeFileSync(MESSAGES, told);
+  const expected = readFileSync(MESSAGES, 'utf8')
+    .split('\n')
+    .filter((line) => line !== '' && dayOf(line) <= DAYS);
+  assert.deepEqual(told.trimEnd().split('\n'), expected);
+});
 
-async function play(days: string): Promise<string> {
+async function play(): Promise<string> {
   const year = new Year();
   try {
-    await year.live(Number(days));
+    await year.live(DAYS);
     isProtected(year);
     hasNotPiledUp(year);
     return year.messages();

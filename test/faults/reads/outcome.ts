@@ -1,6 +1,5 @@
 /** Plays a story with one failing read, and compares its outcome with that of the undisturbed story. */
 
-import * as z from 'zod';
 import { LabUnreachable, type LabResponse } from '../../../lib/lab/types.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { PLUGS } from '../../support/harness/staged-lab.ts';
@@ -10,35 +9,33 @@ import type { Story } from './stories.ts';
 
 const FAILURES = ['500', '595', 'timeout'] as const;
 
-export const Fault = z.object({
-  read: z.string(),
+export interface Fault {
+  readonly read: string;
   /** It fails from the story's first step, from the first swept step, or from the first write of those, until they end. */
-  from: z.enum(['story', 'steps', 'write']),
+  readonly from: 'story' | 'steps' | 'write';
   /** It fails only once, after so many writes. */
-  once: z.number().optional(),
-  failure: z.enum(FAILURES),
-});
-export type Fault = z.infer<typeof Fault>;
+  readonly once?: number;
+  readonly failure: (typeof FAILURES)[number];
+}
 
-export const Outcome = z.object({
+export interface Outcome {
   /** The reads of the swept steps, before their first write and after it. */
-  reads: z.object({ early: z.array(z.string()), late: z.array(z.string()) }),
+  readonly reads: { early: string[]; late: string[] };
   /** The reads between a restore and the next start, with the number of writes before each. */
-  decisive: z.array(z.object({ read: z.string(), once: z.number() })),
+  readonly decisive: { read: string; once: number }[];
   /** No read has failed before that write, so nothing could have been refused beforehand. */
-  isFaultLate: z.boolean(),
+  readonly isFaultLate: boolean;
   /** The dangerous writes before the swept steps, in them, and in the polls that follow. */
-  writes: z.array(z.array(z.string())),
+  readonly writes: string[][];
   /** The restores of the same three parts, with the archive's age in hours. */
-  restores: z.array(z.array(z.object({ vmid: z.string(), age: z.number() }))),
+  readonly restores: { vmid: string; age: number }[][];
   /** When the swept steps had ended, and after the last poll. */
-  ends: z.array(z.object({ exit: z.number().nullable(), running: z.array(z.string()) })),
+  readonly ends: { exit: number | null; running: string[] }[];
   /** The guests that stay down, although they run after the undisturbed story. */
-  down: z.array(z.string()),
-  violation: z.string().nullable(),
-  log: z.string(),
-});
-export type Outcome = z.infer<typeof Outcome>;
+  readonly down: string[];
+  readonly violation: string | null;
+  readonly log: string;
+}
 
 /**
  * A read fails from the story's first step, because its result may be cached, unless that would change the copies that

@@ -4,64 +4,45 @@
  */
 
 import assert from 'node:assert/strict';
-import { after, describe, test } from 'node:test';
-import * as z from 'zod';
-import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
+import { describe, test } from 'node:test';
 import { ONLY, SOAK } from '../../support/switches.ts';
-import { additionalWrites, Fault, faultsOf, hitsOf, nameOf, Outcome, outcomeOf } from './outcome.ts';
+import { additionalWrites, faultsOf, hitsOf, nameOf, outcomeOf, type Fault } from './outcome.ts';
 import { STORIES, type Story } from './stories.ts';
 
 const [STORY = '', POINT] = ONLY?.split('@') ?? [];
 const SAMPLE_EVERY = 30;
-const Task = z.object({ story: z.number(), fault: Fault.nullable(), wanted: z.array(z.string()) });
 
 function selected(faults: readonly Fault[], story: number): readonly Fault[] {
   if (POINT !== undefined) return faults.filter((fault) => new RegExp(POINT).test(nameOf(fault)));
   return !SOAK ? faults.filter((_, n) => (n + 7 * story) % SAMPLE_EVERY === 0) : faults;
 }
 
-function sweep(): void {
-  const workers = new Workers(import.meta.url, 1);
-  after(() => workers.close());
-  const played = async (task: z.infer<typeof Task>): Promise<Outcome> =>
-    Outcome.parse(JSON.parse(await workers.run(JSON.stringify(task))));
-
-  async function hitsIn(story: Story, report: (text: string) => void): Promise<string[]> {
-    const index = STORIES.indexOf(story);
-    const usual = await played({ story: index, fault: null, wanted: [] });
-    assert.equal(usual.violation, null);
-    const all = faultsOf(usual, index);
-    assert.ok(all.length > 0);
-    const faults = selected(all, index);
-    const hits: string[] = [];
-    let rollbacks = 0;
-    for (const fault of faults) {
-      const got = await played({ story: index, fault, wanted: usual.ends.at(-1)?.running ?? [] });
-      const found = hitsOf(story, fault, usual, got);
-      if (POINT !== undefined) report(`${nameOf(fault)}\n${got.log}`);
-      if (found.length > 0) hits.push(`${nameOf(fault)}: ${found.join(', ')}`);
-      else if (additionalWrites(usual, got).length > 0) rollbacks += 1;
-    }
-    report(
-      `${story.name}: ${faults.length} of ${all.length} points, ${hits.length} hits, ${rollbacks} rollbacks`,
-    );
-    return hits;
+async function hitsIn(story: Story, report: (text: string) => void): Promise<string[]> {
+  const index = STORIES.indexOf(story);
+  const usual = await outcomeOf(story, null, []);
+  assert.equal(usual.violation, null);
+  const all = faultsOf(usual, index);
+  assert.ok(all.length > 0);
+  const faults = selected(all, index);
+  const hits: string[] = [];
+  let rollbacks = 0;
+  for (const fault of faults) {
+    const got = await outcomeOf(story, fault, usual.ends.at(-1)?.running ?? []);
+    const found = hitsOf(story, fault, usual, got);
+    if (POINT !== undefined) report(`${nameOf(fault)}\n${got.log}`);
+    if (found.length > 0) hits.push(`${nameOf(fault)}: ${found.join(', ')}`);
+    else if (additionalWrites(usual, got).length > 0) rollbacks += 1;
   }
-
-  describe('a failed read harms nothing in the story', () => {
-    for (const story of STORIES.filter(({ name }) => new RegExp(STORY).test(name)))
-      test(story.name, async (t) => {
-        const hits = await hitsIn(story, (text) => t.diagnostic(text));
-        if (hits.length > 0) assert.fail(hits.map((hit) => `${story.name}: ${hit}`).join('\n'));
-      });
-  });
+  report(
+    `${story.name}: ${faults.length} of ${all.length} points, ${hits.length} hits, ${rollbacks} rollbacks`,
+  );
+  return hits;
 }
 
-if (inWorker)
-  serve(async (text) => {
-    const task = Task.parse(JSON.parse(text));
-    const story = STORIES[task.story];
-    assert.ok(story !== undefined);
-    return JSON.stringify(await outcomeOf(story, task.fault, task.wanted));
-  });
-else sweep();
+describe('a failed read harms nothing in the story', () => {
+  for (const story of STORIES.filter(({ name }) => new RegExp(STORY).test(name)))
+    test(story.name, async (t) => {
+      const hits = await hitsIn(story, (text) => t.diagnostic(text));
+      if (hits.length > 0) assert.fail(hits.map((hit) => `${story.name}: ${hit}`).join('\n'));
+    });
+});

@@ -8,10 +8,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import * as z from 'zod';
 import { COMMANDS } from '../../../scripts/commands.ts';
 import { inProcess, openInside } from '../../support/e2e/in-process.ts';
-import { inWorker, serve, Workers } from '../../support/harness/workers.ts';
 import { RECORD } from '../../support/switches.ts';
 import { repository } from '../sync/repository.ts';
 import { keyPaths, keysOfScenario } from './output/record.ts';
@@ -159,29 +157,23 @@ const OWN_STEPS: Readonly<Record<string, string[]>> = {
   'long-recovery-is-announced': ['cron', 'run failover web --planned --to pve3 --yes'],
 };
 
-if (inWorker) serve(async (name) => JSON.stringify(await keysOfScenario(name, OWN_STEPS[name])));
-else
-  test('no key of a JSON output, a plan or a webhook, and no variable of a hook, is renamed or dropped', async (t) => {
-    const workers = new Workers(import.meta.url);
-    t.after(() => workers.close());
-    const play = async (name: string): Promise<string[]> =>
-      z.array(z.string()).parse(JSON.parse(await workers.run(name)));
-    // First, so that a failed scenario leaves no lab listening, which would keep this process from ending.
-    const real = await keysOfRealRuns(t);
-    const lists = await Promise.all([...Object.keys(OWN_STEPS), ...SCENARIOS].map(play));
-    const found = new Set([...real, ...lists.flat()]);
+test('no key of a JSON output, a plan or a webhook, and no variable of a hook, is renamed or dropped', async (t) => {
+  // First, so that a failed scenario leaves no lab listening, which would keep this process from ending.
+  const found = new Set(await keysOfRealRuns(t));
+  for (const name of [...Object.keys(OWN_STEPS), ...SCENARIOS])
+    for (const key of await keysOfScenario(name, OWN_STEPS[name])) found.add(key);
 
-    const recorded = readFileSync(KEYS, 'utf8').split('\n').filter(Boolean);
-    if (RECORD) writeFileSync(KEYS, `${[...new Set([...recorded, ...found])].toSorted().join('\n')}\n`);
-    assert.deepEqual(
-      recorded.filter((key) => !found.has(key)),
-      [],
-      'programs of users read these',
-    );
-    const sources = new Set([...found].map((key) => key.split(' ')[0]));
-    assert.deepEqual(
-      Object.keys(COMMANDS).filter((name) => !WITHOUT_JSON.has(name) && !sources.has(name)),
-      [],
-      'these commands printed no JSON: add a scenario or a step that runs them',
-    );
-  });
+  const recorded = readFileSync(KEYS, 'utf8').split('\n').filter(Boolean);
+  if (RECORD) writeFileSync(KEYS, `${[...new Set([...recorded, ...found])].toSorted().join('\n')}\n`);
+  assert.deepEqual(
+    recorded.filter((key) => !found.has(key)),
+    [],
+    'programs of users read these',
+  );
+  const sources = new Set([...found].map((key) => key.split(' ')[0]));
+  assert.deepEqual(
+    Object.keys(COMMANDS).filter((name) => !WITHOUT_JSON.has(name) && !sources.has(name)),
+    [],
+    'these commands printed no JSON: add a scenario or a step that runs them',
+  );
+});
