@@ -21,7 +21,7 @@ export class Pmxcfs {
   /** The results of `files` and `all` in memory, until a file is created or deleted. Every list of guests needs them. */
   readonly #listings = new Map<string, readonly string[]>();
   #guests: readonly GuestPlace[] | undefined;
-  readonly #gaps = new Map<number, number>();
+  readonly #gaps = new Map<number, { left: number; readonly onTaken: (() => void) | undefined }>();
 
   constructor(nodes: readonly string[], dir?: string) {
     this.#nodes = nodes;
@@ -56,15 +56,17 @@ export class Pmxcfs {
   }
 
   /** The next `answers` of the API lack the guest, as while a config that a process has open is replaced. */
-  openGap(vmid: number, answers: number): void {
-    this.#gaps.set(vmid, answers);
+  openGap(vmid: number, answers: number, onTaken?: () => void): void {
+    this.#gaps.set(vmid, { left: answers, onTaken });
   }
 
   /** Whether this answer falls into such a gap. */
   takeGap(vmid: number): boolean {
-    const left = this.#gaps.get(vmid) ?? 0;
-    if (left > 0) this.#gaps.set(vmid, left - 1);
-    return left > 0;
+    const gap = this.#gaps.get(vmid);
+    if (gap === undefined || gap.left === 0) return false;
+    gap.left -= 1;
+    gap.onTaken?.();
+    return true;
   }
 
   remove(node: string, vmid: number): void {

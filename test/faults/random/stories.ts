@@ -5,6 +5,7 @@ import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { count } from '../../support/contract/count.ts';
+import { DrawnFaults } from '../../support/harness/armed.ts';
 import { failuresOf } from '../../support/harness/failures.ts';
 import { RUNS, SEED, SEED_PATH, SHRINK, SOAK } from '../../support/switches.ts';
 import { fitted } from './acts.ts';
@@ -63,13 +64,18 @@ function storyOf(world: RandomWorld, steps: readonly string[]): string[] {
   return steps.map((step) => fitted(step, world));
 }
 
-async function playAll(stories: Stories, { seed, runs, path }: Task, sums: Sums): Promise<void> {
+async function playAll(
+  stories: Stories,
+  { seed, runs, path }: Task,
+  sums: Sums,
+  drawn: DrawnFaults,
+): Promise<void> {
   const result = await fc.check(
     fc.asyncProperty(
       fc.record({ world: stories.worlds ?? randomWorld, steps: stories.steps }),
       async ({ world, steps }) => {
         const play = world.mutual === undefined ? playRandom : playMutual;
-        const told = { ...(await play(world, storyOf(world, steps))), runs: 1 };
+        const told = { ...(await drawn.play(() => play(world, storyOf(world, steps)))), runs: 1 };
         for (const key of KEYS) sums[key] += told[key];
       },
     ),
@@ -114,9 +120,10 @@ function tasks({ soakRuns = 0, fixed, regressions = [] }: Stories): Task[] {
 /** Defines a test that plays all stories. */
 export function testRandomStories(stories: Stories): void {
   test(stories.title, async (t) => {
-    const sums = { ...NONE };
-    const failures = await failuresOf(tasks(stories), (task) => playAll(stories, task, sums));
+    const [sums, drawn] = [{ ...NONE }, new DrawnFaults()];
+    const failures = await failuresOf(tasks(stories), (task) => playAll(stories, task, sums, drawn));
     count(t, `${stories.told(sums)}, violations: ${failures.length}`);
     assert.equal(failures.length, 0, failures.join('\n\n'));
+    if (SEED === undefined && RUNS === undefined) drawn.assertEachKindFired();
   });
 }

@@ -1,6 +1,7 @@
 /** Plays a story with one failing read, and compares its outcome with that of the undisturbed story. */
 
 import { LabUnreachable, type LabResponse } from '../../../lib/lab/types.ts';
+import { arm } from '../../support/harness/armed.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { PLUGS } from '../../support/harness/staged-lab.ts';
 import { perform } from '../../support/harness/steps.ts';
@@ -110,6 +111,7 @@ interface Read {
 function disturb(stage: Stage, fault: Fault | null, now: () => Moment): Read[] {
   const { labs } = stage;
   const reads: Read[] = [];
+  const fire = fault === null ? undefined : arm(nameOf(fault));
   const serve = labs.serve.bind(labs);
   labs.serve = async (node, request, runner) => {
     const { method, path } = request;
@@ -124,6 +126,7 @@ function disturb(stage: Stage, fault: Fault | null, now: () => Moment): Read[] {
     const hasFailed = read === fault?.read && FAILS_DURING[fault.from].includes(moment) && isDue;
     reads.push({ read, moment, writes, hasFailed });
     if (!hasFailed) return response;
+    fire?.();
     stage.note('then', `${read} fails`);
     return failedResponse(node, fault.failure);
   };

@@ -8,6 +8,7 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Lab } from '../../../lib/lab/lab.ts';
+import { arm } from './armed.ts';
 import { UnsyncedWrites } from './unsynced-writes.ts';
 
 const ROOT = '/etc/pve';
@@ -63,12 +64,17 @@ export class ClusterFs {
   readonly #unsynced = new UnsyncedWrites();
   readonly #memberTexts = new Map<string, string>();
   readonly #apart = new Set<string>();
+  /** The nodes that have a tree of their own. */
+  readonly #kept = new Set<string>();
   readonly #folder: string;
   readonly #lab: Membership;
   /** When each lock was created or renewed, by the name of its directory. */
   readonly #locks = new Map<string, number>();
   /** How long the next call of this name takes on each node. */
-  readonly #slow = new Map<string, { readonly syscall: string; readonly ms: number }>();
+  readonly #slow = new Map<
+    string,
+    { readonly syscall: string; readonly ms: number; readonly fire: () => void }
+  >();
   /** Nodes that only corosync can't reach, and since when. Their APIs answer as usual. */
   readonly #parted = new Map<string, number>();
 
@@ -80,7 +86,7 @@ export class ClusterFs {
   }
 
   get #shared(): string {
-    return join(this.#folder, 'pve');
+    return `${this.#folder}/pve`;
   }
 
   /**
@@ -100,10 +106,13 @@ export class ClusterFs {
       const { quorate } = this.#view(name);
       const isSplit = this.#isSplit(name);
       if (isSplit || databases?.isInSync(name) === false) this.#apart.add(name);
-      else if (this.#apart.delete(name) || winner !== undefined || quorate)
-        rmSync(kept, { recursive: true, force: true });
-      if ((isSplit || !quorate) && !existsSync(kept))
+      else if (this.#apart.delete(name) || winner !== undefined || quorate) {
+        if (this.#kept.delete(name)) rmSync(kept, { recursive: true });
+      }
+      if ((isSplit || !quorate) && !this.#kept.has(name)) {
         cpSync(this.#shared, kept, { recursive: true, preserveTimestamps: true });
+        this.#kept.add(name);
+      }
     }
     for (const { node, at, lostMs } of databases?.cuts.slice(this.#cuts) ?? [])
       this.#unsynced.undo(node, join(this.#folder, node, 'pve'), at - lostMs);
@@ -133,7 +142,7 @@ export class ClusterFs {
 
   /** Delays the next call of that name on a node. */
   slowDown(node: string, syscall: string, ms: number): void {
-    this.#slow.set(node, { syscall, ms });
+    this.#slow.set(node, { syscall, ms, fire: arm(`a slow ${syscall} on ${node}`) });
   }
 
   /** Cuts corosync's dedicated network to a node at this time, or restores it (null). */
@@ -152,8 +161,7 @@ export class ClusterFs {
     if (!this.holds(path)) return null;
     if (this.stopped.has(node)) return join(this.#folder, node, 'unmounted', path.slice(ROOT.length));
     if (path === `${ROOT}/.members`) return this.#members(node);
-    const kept = join(this.#folder, node, 'pve');
-    return join(existsSync(kept) ? kept : this.#shared, path.slice(ROOT.length));
+    return `${this.#kept.has(node) ? `${this.#folder}/${node}/pve` : this.#shared}${path.slice(ROOT.length)}`;
   }
 
   holds(path: string): boolean {
@@ -165,7 +173,10 @@ export class ClusterFs {
     const { heldUntil, quorate } = this.#write(node, caller.now());
     const trap = this.#slow.get(node);
     const slow = trap?.syscall === syscall ? trap.ms : 0;
-    if (slow > 0) this.#slow.delete(node);
+    if (slow > 0) {
+      trap?.fire();
+      this.#slow.delete(node);
+    }
     if (heldUntil !== null || slow > 0) caller.block(Math.max(heldUntil ?? 0, caller.now() + slow));
     if (!quorate) throw systemError(heldUntil === null ? 'EACCES' : 'EPERM', syscall, path);
     this.beforeChange(node, caller, path);

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { guestPath } from '../../../lib/pve/calls.ts';
 import { parseDuration } from '../../../lib/util/units.ts';
 import { garbler } from '../fuzz/garbler.ts';
+import { arm } from './armed.ts';
 import type { Stage } from './stage.ts';
 
 /**
@@ -117,7 +118,9 @@ export function crash({ labs }: Stage, which = ''): void {
 }
 
 export function plugs({ labs }: Stage, how = ''): void {
+  const fire = how === 'well' ? undefined : arm(`plugs ${how}`);
   for (const lab of labs.all) {
+    if (fire !== undefined) lab.onPlugFault = fire;
     lab.plugsDead = how === 'silent';
     lab.plugsStuck = how === 'stuck';
   }
@@ -125,6 +128,7 @@ export function plugs({ labs }: Stage, how = ''): void {
 
 export function plug({ labs }: Stage, name = '', how = ''): void {
   const lab = labs.all.find((one) => one.hasNode(name)) ?? labs.main;
+  if (how !== 'well') lab.onPlugFault = arm(`plug ${name} ${how}`);
   if (how === 'bypassed') lab.bypassed.add(name);
   else lab.bypassed.delete(name);
   if (how === 'stuck') lab.stuck.add(name);
@@ -133,7 +137,12 @@ export function plug({ labs }: Stage, name = '', how = ''): void {
 
 /** Changes this percentage of all answers on their way. */
 export function garbled({ labs }: Stage, percent = '', seed = ''): void {
-  labs.garble = garbler(Number(percent) / 100, Number(seed));
+  const [garble, fire] = [garbler(Number(percent) / 100, Number(seed)), arm('answers are garbled')];
+  labs.garble = (response, from) => {
+    const changed = garble(response, from);
+    if (changed !== response) fire();
+    return changed;
+  };
 }
 
 export function noFaults({ labs }: Stage): void {

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { parseDuration } from '../../../lib/util/units.ts';
+import { arm } from './armed.ts';
 import type { Stage } from './stage.ts';
 
 export function setResponse({ network }: Stage, name = '', how = '', node = ''): void {
@@ -17,19 +18,33 @@ export function limitBacklog({ network: { responses } }: Stage, name = '', free 
   responses?.set(name, { ...responses.get(name), backlog: { free: Number(free) } });
 }
 
-const faults = new WeakMap<Stage, { verb: string; vmid: number; node: string; error: string }[]>();
+interface Failing {
+  readonly verb: string;
+  readonly vmid: number;
+  readonly node: string;
+  readonly error: string;
+  readonly fire: () => void;
+}
+
+const faults = new WeakMap<Stage, Failing[]>();
 
 /** The copies of a guest have the same last digits. */
 export function failTasks(stage: Stage, verb = '', vmid = '', node = '', error = ''): void {
-  const all = verb === '' ? [] : [...(faults.get(stage) ?? []), { verb, vmid: Number(vmid), node, error }];
+  const added = (): Failing => {
+    const fire = arm(`each ${verb} of ${vmid}${node === '' ? '' : ` on ${node}`} fails`);
+    return { verb, vmid: Number(vmid), node, error, fire };
+  };
+  const all = verb === '' ? [] : [...(faults.get(stage) ?? []), added()];
   faults.set(stage, all);
-  stage.lab.failTasks((task) =>
-    all.find(
-      (each) =>
-        task.type.slice(2) === each.verb &&
-        Number(task.id) % 100_000 === each.vmid &&
-        [task.node, ''].includes(each.node),
-    ),
+  stage.lab.failTasks(
+    (task) =>
+      all.find(
+        (each) =>
+          task.type.slice(2) === each.verb &&
+          Number(task.id) % 100_000 === each.vmid &&
+          [task.node, ''].includes(each.node),
+      ),
+    ({ fire }) => fire(),
   );
 }
 

@@ -13,7 +13,7 @@ import {
 import type { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { Network } from './prober.ts';
 import type { Runner } from './runner.ts';
-import { PLUGS, StagedLab, type Shared, type Trap } from './staged-lab.ts';
+import { PLUGS, StagedLab, Traps, type Shared } from './staged-lab.ts';
 import { worldOf, type ClusterFile, type WorldFile } from './world.ts';
 
 export class Labs implements Shared {
@@ -23,7 +23,7 @@ export class Labs implements Shared {
   /** The labs by their names in the log. */
   readonly named: readonly (readonly [string, StagedLab])[];
   /** Traps that calls to any of the labs spring. */
-  readonly traps: Trap[] = [];
+  readonly traps = new Traps();
   /** Writing calls to all labs, in order. */
   readonly calls: string[] = [];
   /** Reading calls of runners since a step last asked for them. */

@@ -26,6 +26,7 @@ export interface Surroundings {
   readonly skewMs: number;
   /** The exit codes of hooks, by name. */
   readonly hookCodes: ReadonlyMap<string, number>;
+  readonly onHook?: ReadonlyMap<string, () => void>;
   /** `before of op-…: hook.sh`, in the order in which they began. */
   readonly hooksRun: string[];
   /** The notifications that were sent. */
@@ -104,6 +105,7 @@ export function runtimeOf(
       if (file === '/usr/bin/perl') return { exitCode: 0, stdout: '', stderr: '' };
       const hook = file.slice(file.lastIndexOf('/') + 1);
       const code = around.hookCodes.get(hook) ?? 0;
+      around.onHook?.get(hook)?.();
       const { PROXWARDEN_HOOK: when = '', PROXWARDEN_OPERATION: operation = '' } = env;
       around.hooksRun.push(`${when} of ${operation}: ${hook}`);
       say(

@@ -6,11 +6,25 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../../../lib/util/clock.ts';
+import { arm } from './armed.ts';
 import type { Machine } from './cluster-fs.ts';
 
-/** The disk with the state. `full`: no more files can be created whose `host:path` matches; null: there is space. */
-export interface Disk {
-  full: RegExp | null;
+/** The disk with the state. */
+export class Disk {
+  #full: { readonly pattern: RegExp; readonly fire: () => void } | null = null;
+
+  /** No more files can be created whose `host:path` matches; null: there is space. */
+  // oxlint-disable-next-line accessor-pairs -- only `allot` reads it
+  set full(pattern: RegExp | null) {
+    this.#full = pattern && { pattern, fire: arm(`disk full for ${pattern}`) };
+  }
+
+  /** Throws like a full disk when a file is created there. */
+  allot(hostAndPath: string): void {
+    if (this.#full?.pattern.test(hostAndPath) !== true) return;
+    this.#full.fire();
+    throw Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' });
+  }
 }
 
 /** A run of a command line. */
@@ -42,6 +56,7 @@ export class Runner {
   calls = 0;
   /** Called instead of the runner's death. */
   readonly #fate: (() => void) | null;
+  readonly #fire: (() => void) | null;
   /** A system call blocks the runner until this time. */
   #blockedUntil = 0;
   readonly #clock: Clock;
@@ -71,7 +86,10 @@ export class Runner {
     this.writesLeft = options.writesLeft ?? null;
     this.callsLeft = options.callsLeft ?? null;
     this.#fate = options.fate ?? null;
-    this.#disk = options.disk ?? { full: null };
+    const point = options.writesLeft === undefined ? 'call' : 'write';
+    const count = options.writesLeft ?? options.callsLeft;
+    this.#fire = count === undefined ? null : arm(`an event at ${point} ${count}`);
+    this.#disk = options.disk ?? new Disk();
     this.died = new Promise((resolve) => {
       this.#bury = resolve;
     });
@@ -125,8 +143,7 @@ export class Runner {
 
   /** Throws like a full disk when a file is created there. */
   allot(path: string): void {
-    if (this.#disk.full?.test(`${this.name}:${path}`) === true)
-      throw Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' });
+    this.#disk.allot(`${this.name}:${path}`);
   }
 
   /** Called after each durable write. */
@@ -142,6 +159,7 @@ export class Runner {
   }
 
   #meetFate(): void {
+    this.#fire?.();
     if (this.#fate === null) this.die();
     else this.#fate();
   }

@@ -51,6 +51,8 @@ export class Stage implements Surroundings {
   /** The operator's answers to the next prompts. Without any, the command is non-interactive. */
   readonly answers: string[] = [];
   readonly hookCodes = new Map<string, number>();
+  /** By hook: called when it runs. */
+  readonly onHook = new Map<string, () => void>();
   readonly hooksRun: string[] = [];
   readonly mails: { readonly at: number; readonly subject: string; readonly text: string }[] = [];
   readonly clusterLog: string[] = [];

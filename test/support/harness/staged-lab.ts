@@ -2,16 +2,19 @@
 
 import type { QuickOrder, QuickResult } from '../../../lib/lab/guests/shell.ts';
 import { Lab } from '../../../lib/lab/lab.ts';
+import type { Task, TaskFault } from '../../../lib/lab/tasks.ts';
 import {
   LabUnreachable,
   type LabOptions,
   type LabRequest,
   type LabResponse,
 } from '../../../lib/lab/types.ts';
+import { arm } from './armed.ts';
 import type { Network } from './prober.ts';
 import { passes } from './routes.ts';
 import type { Rules } from './rules.ts';
 import { runners, type Runner } from './runner.ts';
+import { recordStorageFaults } from './storage-faults.ts';
 import { ADMIN_TOKEN } from './world.ts';
 
 /** An event or a wrong answer for the calls that match, a limited number of times. */
@@ -24,10 +27,25 @@ export interface Trap {
   readonly spring: () => LabResponse | 'lost' | number | undefined;
 }
 
+/** A list that records each trap as armed. */
+export class Traps extends Array<Trap> {
+  readonly #fire = new WeakMap<Trap, () => void>();
+
+  override push(...traps: Trap[]): number {
+    for (const trap of traps) this.#fire.set(trap, arm(`a trap ${trap.when} ${trap.pattern}`));
+    return super.push(...traps);
+  }
+
+  spring(trap: Trap): ReturnType<Trap['spring']> {
+    this.#fire.get(trap)?.();
+    return trap.spring();
+  }
+}
+
 /** The things that several labs share. */
 export interface Shared {
   readonly all?: readonly Lab[];
-  readonly traps: Trap[];
+  readonly traps: Traps;
   /** Writing calls that were carried out, in order: `POST /nodes/pve2/lxc 1000101`. */
   readonly calls: string[];
   /** Changes answers on their way to the runner; null: none is changed. */
@@ -42,9 +60,11 @@ export const PLUGS = 'plugs';
 export class StagedLab extends Lab {
   /** The lab's specification. Changing it changes the world. */
   readonly spec: LabOptions['world'];
-  readonly traps: Trap[];
+  readonly traps: Traps;
   readonly calls: string[];
   rules: Rules | null = null;
+  /** Called when a request meets a plug that does not respond, or ignores it. */
+  onPlugFault = (): void => undefined;
   /** The plugs do not respond. */
   plugsDead = false;
   /** All plugs accept orders but do nothing. */
@@ -65,7 +85,7 @@ export class StagedLab extends Lab {
   constructor(
     options: LabOptions,
     network: Network,
-    shared: Shared = { traps: [], calls: [], garble: null, garbled: 0 },
+    shared: Shared = { traps: new Traps(), calls: [], garble: null, garbled: 0 },
     twoSupplies: readonly string[] = [],
   ) {
     super(options);
@@ -78,6 +98,23 @@ export class StagedLab extends Lab {
     this.#network = network;
     this.#clock = options.clock;
     this.#nodes = new Map(options.world.nodes.map(({ ip, name }) => [ip, name]));
+    recordStorageFaults(this);
+  }
+
+  /** `fire`: for a caller that records its faults as armed. */
+  override failTasks<Fault extends TaskFault>(
+    faultOf: (task: Task) => Fault | undefined,
+    fire: (fault: Fault) => void = arm('tasks fail'),
+  ): void {
+    super.failTasks((task) => {
+      const fault = faultOf(task);
+      if (fault !== undefined) fire(fault);
+      return fault;
+    });
+  }
+
+  override omitGuest(vmid: number, answers: number): void {
+    super.omitGuest(vmid, answers, arm(`answers lack ${vmid}`));
   }
 
   /** The first storage that takes backups. */
@@ -221,7 +258,7 @@ export class StagedLab extends Lab {
     for (const trap of this.traps) {
       if (trap.when !== when || trap.times === 0 || !trap.pattern.test(`${name} @${node}`)) continue;
       if (trap.times !== null) trap.times -= 1;
-      const answer = trap.spring();
+      const answer = this.traps.spring(trap);
       if (answer !== undefined) return answer;
     }
     return undefined;
@@ -229,7 +266,10 @@ export class StagedLab extends Lab {
 
   /** Answers `GET /plug/pve1/relay[?turn=off]` with `{"ison":…}`, as lib/lab/sockets/plugs.ts does. The plugs have their own network. */
   #plug(request: LabRequest, runner: Runner | undefined): LabResponse {
-    if (this.plugsDead) throw new LabUnreachable('plugs', 'timeout');
+    if (this.plugsDead) {
+      this.onPlugFault();
+      throw new LabUnreachable('plugs', 'timeout');
+    }
     const url = new URL(request.path, 'http://plugs');
     // A power strip with the second-generation API of Shelly. No scenario switches it.
     if (url.pathname === '/rpc/Switch.GetStatus') return jsonOf({ id: 0, output: true });
@@ -251,7 +291,7 @@ export class StagedLab extends Lab {
   #turn(plug: string, turn: 'on' | 'off', runner: Runner | undefined): void {
     const node = plug.replace(/-b$/, '');
     this.rules?.plug(node, turn, runner);
-    if (this.plugsStuck || this.stuck.has(plug) || this.bypassed.has(plug)) return;
+    if (this.plugsStuck || this.stuck.has(plug) || this.bypassed.has(plug)) return this.onPlugFault();
     if (!this.#twoSupplies.has(node)) return this.setPlug(node, turn);
     if (turn === 'off') this.#unfed.add(plug);
     else this.#unfed.delete(plug);
@@ -259,7 +299,10 @@ export class StagedLab extends Lab {
   }
 
   #feeds(plug: string): boolean {
-    if (this.bypassed.has(plug)) return false;
+    if (this.bypassed.has(plug)) {
+      this.onPlugFault();
+      return false;
+    }
     const node = plug.replace(/-b$/, '');
     return this.#twoSupplies.has(node) ? !this.#unfed.has(plug) : this.plug(node) === 'on';
   }

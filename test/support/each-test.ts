@@ -1,0 +1,30 @@
+/** Hooks around every test. scripts/dev/test.ts loads this file before the test files of a process. */
+
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { afterEach, beforeEach } from 'node:test';
+import { assertFired } from './harness/armed.ts';
+
+const TIMES = process.env['PROXWARDEN_TIMES'];
+const STAT = '/proc/self/stat';
+
+/** The CPU time of this process and of its ended children. Only Linux reports the latter, in hundredths of a second. */
+function cpuSeconds(): number {
+  const { user, system } = process.cpuUsage();
+  const children = existsSync(STAT) ? (readFileSync(STAT, 'utf8').split(') ')[1]?.split(' ', 15) ?? []) : [];
+  return (user + system) / 1e6 + (Number(children[13] ?? 0) + Number(children[14] ?? 0)) / 100;
+}
+
+let counted = 0;
+beforeEach(() => {
+  if (TIMES !== undefined && counted === 0) counted = cpuSeconds();
+});
+
+afterEach(({ name }) => {
+  if (TIMES !== undefined) {
+    // Tests that run at the same time share their CPU time, which counts for the one that ends next.
+    const before = counted;
+    counted = cpuSeconds();
+    appendFileSync(TIMES, `${(counted - before).toFixed(2)} ${name.replaceAll('\n', ' ')}\n`);
+  }
+  assertFired();
+});
