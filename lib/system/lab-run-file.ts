@@ -9,6 +9,7 @@ import { chmod, link, mkdir, rename, rm, stat, writeFile } from 'node:fs/promise
 import { connect, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
+import { systemClock, withDeadline } from '../util/clock.ts';
 import { errnoOf, InputError, LockedError, messageOf } from '../util/errors.ts';
 import { readRegularText } from '../util/read-file.ts';
 
@@ -185,7 +186,8 @@ async function listens(url: string): Promise<boolean> {
   let socket: Socket | undefined;
   try {
     socket = connect({ host: hostname, port: Number(port) });
-    await once(socket, 'connect', { signal: AbortSignal.timeout(LISTENS_MS) });
+    const connected = once(socket, 'connect');
+    await withDeadline(systemClock, LISTENS_MS, undefined, () => connected);
     return true;
   } catch {
     // The connection was refused or the port is invalid, so nothing is listening.

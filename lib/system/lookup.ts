@@ -11,6 +11,7 @@ import { readFile } from 'node:fs/promises';
 import { isIP, type LookupFunction } from 'node:net';
 import pLimit from 'p-limit';
 import type { SavedAddress } from '../model/runtime.ts';
+import { startTimer } from '../util/clock.ts';
 import { findInHostsFile } from '../util/hosts-file.ts';
 import { waitingFor } from '../util/waits.ts';
 
@@ -86,11 +87,13 @@ async function askResolver(name: string): Promise<readonly LookupAddress[]> {
 function runGetent(name: string): Promise<LookupAddress[]> {
   const env = Object.fromEntries(RESOLVER_VARIABLES.map((key) => [key, process.env[key]]));
   return new Promise((resolve) => {
-    execFile(GETENT, ['ahosts', '--', name], { env, timeout: GETENT_LIMIT_MS }, (error, output) => {
+    const child = execFile(GETENT, ['ahosts', '--', name], { env }, (error, output) => {
+      cancel();
       const words = error === null ? output.split('\n').map((line) => line.split(/\s/)[0] ?? '') : [];
       const found = [...new Set(words)].map((address) => ({ address, family: isIP(address) }));
       resolve(found.filter(({ family }) => family !== 0));
     });
+    const cancel = startTimer(GETENT_LIMIT_MS, () => child.kill());
   });
 }
 
@@ -103,8 +106,7 @@ export function lookupWith(saved?: SavedAddress): LookupFunction {
           const address = saved?.(name);
           if (address !== undefined) resolve([{ address, family: isIP(address) }]);
         };
-        const timer = setTimeout(useSaved, PATIENCE_MS);
-        const lookup = lookUpAddresses(name).finally(() => clearTimeout(timer));
+        const lookup = lookUpAddresses(name).finally(startTimer(PATIENCE_MS, useSaved));
         lookup.then(resolve, (error: Error) => {
           useSaved();
           reject(error);

@@ -4,6 +4,7 @@
  */
 
 import { createInterface } from 'node:readline';
+import { startTimer } from '../util/clock.ts';
 import { plainText } from '../util/text.ts';
 import { beginTrace } from '../util/trace.ts';
 import { formatDuration } from '../util/units.ts';
@@ -70,10 +71,12 @@ export function sh({ env, timeoutMs, signal, onLine }: ShOptions): Sh {
     const kill = (): void => {
       if (run.pid !== undefined) killGroup(run.pid, 'SIGKILL');
     };
-    const timer = setTimeout(() => {
+    const cancelDeadline = startTimer(timeoutMs, () => {
       timedOut = true;
       kill();
-    }, timeoutMs);
+    });
+    // The pipes may stay open for longer, which is no timeout.
+    run.child?.once('exit', cancelDeadline);
     signal?.addEventListener('abort', kill, { once: true });
     try {
       const { exitCode, stdout, stderr, cause } = await waitingFor(
@@ -88,7 +91,7 @@ export function sh({ env, timeoutMs, signal, onLine }: ShOptions): Sh {
       const failure = exitCode === 0 ? null : ended;
       return { line: run.cmd, exitCode, stdout, stderr, timedOut, failure };
     } finally {
-      clearTimeout(timer);
+      cancelDeadline();
       untrackProcessGroup(run.pid);
       signal?.removeEventListener('abort', kill);
     }

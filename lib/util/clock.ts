@@ -17,6 +17,19 @@ export interface Clock {
   sleep(ms: number, signal?: SleepSignal): Promise<void>;
 }
 
+/**
+ * Calls `callback` after `ms` of real time, once the input that is pending by then has been read. Node.js runs timers
+ * first, so a process that was busy would give up on a reply that has already arrived. Returns a function that cancels.
+ */
+export function startTimer(ms: number, callback: () => void): () => void {
+  let immediate: NodeJS.Immediate | undefined;
+  const timer = setTimeout(() => (immediate = setImmediate(callback)), ms);
+  return () => {
+    clearTimeout(timer);
+    clearImmediate(immediate);
+  };
+}
+
 /** The machine's own clock. */
 export const systemClock: Clock = {
   now: () => Date.now(),
@@ -28,10 +41,10 @@ export const systemClock: Clock = {
         resolve();
       };
       const aborted = (): void => {
-        clearTimeout(timer);
+        cancel();
         reject(abortReason(signal));
       };
-      const timer = setTimeout(done, ms);
+      const cancel = startTimer(ms, done);
       signal?.addEventListener('abort', aborted, { once: true });
     }),
 };

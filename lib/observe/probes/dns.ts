@@ -10,14 +10,14 @@ import { ProbeError, type Attempt, type AttemptOutcome } from './attempt.ts';
 import { networkErrorCode, connectionFailure, nameFailure } from './reasons.ts';
 import { tcpAttempt } from './tcp.ts';
 
-/** Queries once over UDP (TCP if the response is too long). Rejects with ProbeError. */
+/** Queries over UDP (TCP if the response is too long). Rejects with ProbeError. */
 export async function dnsAttempt(
   spec: Extract<ProbeSpec, { kind: 'dns' }>,
   attempt: Attempt,
 ): Promise<AttemptOutcome> {
   const address = await serverAddress(spec.server, attempt);
   const { signal, timeoutMs } = attempt;
-  const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
+  const resolver = new Resolver({ timeout: 2 * timeoutMs, tries: 1 });
   resolver.setServers([isIPv6(address) ? `[${address}]:${spec.port}` : `${address}:${spec.port}`]);
   const cancel = (): void => resolver.cancel();
   signal.addEventListener('abort', cancel, { once: true });
@@ -27,6 +27,8 @@ export async function dnsAttempt(
     attempt.markAlive();
     return { ok: true };
   } catch (error) {
+    // Only the attempt's deadline allows for a process that was too busy to read the response.
+    if (networkErrorCode(error) === 'ETIMEOUT' && !signal.aborted) return await dnsAttempt(spec, attempt);
     if (networkErrorCode(error) !== 'ECONNREFUSED') throw dnsFailure(error, spec, timeoutMs);
     return await classifyRefusal(address, spec.port, attempt);
   } finally {

@@ -9,7 +9,8 @@ import type { MailRequest } from '../../model/runtime.ts';
 import { certificateOptions, fingerprintMismatch } from '../../system/certificate.ts';
 import { addressOptions, lookupWith } from '../../system/lookup.ts';
 import { isLoopback } from '../../util/address.ts';
-import { formatStamp } from '../../util/units.ts';
+import { systemClock, withDeadline } from '../../util/clock.ts';
+import { formatStamp, HOUR_MS } from '../../util/units.ts';
 import type { Message } from './message.ts';
 
 type Email = Extract<NotifyChannel, { readonly kind: 'email' }>;
@@ -45,26 +46,27 @@ export async function sendMail(request: MailRequest, limitMs: number, signal?: A
     disableFileAccess: true,
     disableUrlAccess: true,
   });
-  await sendSmtp({ message, envelope }, { server, login, saved }, limitMs, signal);
+  await withDeadline(systemClock, limitMs, signal, (inner) =>
+    sendSmtp({ message, envelope }, { server, login, saved }, inner),
+  );
 }
 
 /** Runs the SMTP session. nodemailer's own transport would log in before the certificate can be checked. */
 async function sendSmtp(
   { message, envelope }: { readonly message: string | Buffer | Readable; readonly envelope: SMTPEnvelope },
   { server, login, saved }: Pick<MailRequest, 'server' | 'login' | 'saved'>,
-  limitMs: number,
-  signal: AbortSignal | undefined,
+  signal: AbortSignal,
 ): Promise<void> {
   const { default: SMTPConnection } = await import('nodemailer/lib/smtp-connection');
   const tls = server.certificate ?? { kind: 'system' };
   const options = certificateOptions(tls);
-  signal?.throwIfAborted();
+  signal.throwIfAborted();
   const lookup = lookupWith(server.plaintext || tls.kind === 'insecure' ? undefined : saved);
   const socket = connect({ host: server.host, port: server.port, ...addressOptions(lookup) });
   const abort = (): void => void socket.destroy();
-  signal?.addEventListener('abort', abort, { once: true });
+  signal.addEventListener('abort', abort, { once: true });
   try {
-    await once(socket, 'connect', signal === undefined ? {} : { signal });
+    await once(socket, 'connect', { signal });
     const smtp = new SMTPConnection({
       connection: socket,
       host: server.host,
@@ -74,9 +76,10 @@ async function sendSmtp(
       // Debian's Postfix offers TLS with a self-signed certificate. Loopback traffic cannot be intercepted.
       ignoreTLS: server.plaintext && isLoopback(socket.remoteAddress ?? ''),
       tls: options,
-      connectionTimeout: limitMs,
-      greetingTimeout: limitMs,
-      socketTimeout: limitMs,
+      // The session ends at our own deadline, which allows for a process that was too busy to read the response.
+      connectionTimeout: HOUR_MS,
+      greetingTimeout: HOUR_MS,
+      socketTimeout: HOUR_MS,
     });
     await new Promise<void>((resolve, reject) => {
       const next =
@@ -96,7 +99,7 @@ async function sendSmtp(
       );
     }).finally(() => smtp.close());
   } finally {
-    signal?.removeEventListener('abort', abort);
+    signal.removeEventListener('abort', abort);
     socket.destroy();
   }
 }

@@ -96,3 +96,18 @@ test('a server given by name is looked up', async (t) => {
   // localhost may be ::1 first, where nothing listens.
   assert.ok(['NXDOMAIN for example.org', 'connection refused'].includes(result.reason), result.reason);
 });
+
+test('a response counts although the process was too busy to read it in time', async (t) => {
+  let isBusy = true;
+  const port = await dnsServer(t, (query) => {
+    // The response is sent first. The resolver's own timer cannot be mocked.
+    if (isBusy) setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100));
+    isBusy = false;
+    return answer(query, 0, [{ type: 'A', name: 'example.org', ttl: 60, data: '10.0.0.1' }]);
+  });
+  const spec = { kind: 'dns', server: '127.0.0.1', port, name: 'example.org', type: 'A' } as const;
+  let isOver = false;
+  const { ok, reason } = await probe(spec, { timeoutMs: 300, timesOutWhen: () => isOver });
+  isOver = true;
+  assert.equal(ok, true, reason);
+});
