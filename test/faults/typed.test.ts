@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
+import { takeArmed } from '../support/harness/armed.ts';
 import { selectedScenarios } from '../support/harness/names.ts';
 import { here } from '../support/harness/programs.ts';
 import { Recordings } from '../support/harness/recording.ts';
@@ -143,6 +144,8 @@ async function typed({ scenario: name, text }: Advice): Promise<string> {
     }
     return '';
   } finally {
+    // The story ends at its advice. The scenario itself shows that its faults fire.
+    takeArmed();
     stage.close();
   }
 }
