@@ -119,7 +119,7 @@ export const batch: Bench = async ({ quick }) => {
         `power cut: CPU time for ${many} containers`,
         meanCpuMs(manyRuns),
         [`${few} containers`, meanCpuMs(fewRuns)],
-        null,
+        11,
       ),
       limit: 18,
     },

@@ -83,19 +83,19 @@ async function fillSlots(
       (op) => op.kind === 'failover' && !['running', 'done'].includes(stageOf(op)),
     );
     const queued = waiting.map(({ guest }) => guest);
-    const isBusy = (name: string): boolean =>
-      known.some((op) => op.container === name && op.status === 'running');
+    const active = known.filter(({ status }) => status === 'running');
+    const isBusy = (name: string): boolean => active.some((op) => op.container === name);
     const late = newlyDue().filter((guest) => !queued.includes(guest) && !isBusy(guest.name));
     if (hasFailed || late.length > 0) {
       waiting = await decideQueued(context, [...queued, ...late]);
       continue;
     }
-    waiting = await beginAll(context, waiting, start);
+    waiting = await beginAll(context, waiting, start, active);
     const [own] = running;
     if (waiting.length === 0 || own === undefined) return;
     await waitForSlotChange(
       context,
-      known.every((op) => op.status !== 'running' || sameOwner(op.lease, own.lease)),
+      active.every((op) => sameOwner(op.lease, own.lease)),
     );
   }
 }

@@ -16,13 +16,17 @@ export const ErrorBody = z.looseObject({
 
 export const VersionReply = z.looseObject({ version: text });
 
-const Typed = z.object({ type: z.string() });
 const Other = z.object({ type: z.literal('other') });
+
+function typeOf(row: unknown): string | undefined {
+  const isTyped = typeof row === 'object' && row !== null && 'type' in row;
+  return isTyped && typeof row.type === 'string' ? row.type : undefined;
+}
 
 /** Rows of several types. Those of a type that is not `known` become `Other`. */
 function byType<T>(row: z.ZodType<T>, known: readonly string[]): z.ZodType<T> {
   return z.preprocess((given) => {
-    const type = Typed.safeParse(given).data?.type;
+    const type = typeOf(given);
     return type === undefined || known.includes(type) ? given : { type: 'other' };
   }, row);
 }
@@ -88,7 +92,7 @@ export const ResourcesReply = partialListOf(
     'qemu',
     'storage',
   ]),
-  (row) => Typed.safeParse(row).data?.type === 'storage',
+  (row) => typeOf(row) === 'storage',
 );
 
 /** `/nodes/N/status`: only the presence of a response matters. */
