@@ -176,7 +176,9 @@ export class Stage implements Surroundings {
   async cronOn(nodes: readonly string[], flags: readonly string[] = []): Promise<void> {
     await this.#nextMinute();
     const on = this.labs.nodes().flatMap(({ name, power }) => (power === 'on' ? [name] : []));
-    for (const node of nodes.filter((name) => on.includes(name))) {
+    for (const [index, node] of nodes.filter((name) => on.includes(name)).entries()) {
+      // The previous run goes as far as its first wait. Otherwise their order would depend on how modules are loaded.
+      if (index > 0) await this.clock.advance(0);
       this.who = node;
       this.background(['check-and-failover', ...flags]);
     }
