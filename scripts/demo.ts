@@ -5,8 +5,7 @@ import { runIfMain } from './run-if-main.ts';
 
 export const demo = defineCommand({
   flags: (y) => y.example('$0 demo', 'needs no cluster or setup; shows live progress in a terminal'),
-  run: async (_args, invocation) =>
-    runDemo(invocation, (await import('./commands.ts')).COMMANDS, join(import.meta.dirname, '..')),
+  run: (_args, invocation, commands) => runDemo(invocation, commands, join(import.meta.dirname, '..')),
 });
 
 runIfMain(import.meta.url);

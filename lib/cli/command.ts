@@ -5,6 +5,7 @@ import type { Runtime } from '../model/runtime.ts';
 import type { runSelfAs } from '../system/as-user.ts';
 import type { ExitCode } from '../util/errors.ts';
 import { shellWord } from '../util/text.ts';
+import type { CommandGroup } from './arguments/overview.ts';
 import type { Io } from './terminal/io.ts';
 import { printDryRun } from './terminal/print.ts';
 import type { Prompter } from './terminal/prompt.ts';
@@ -32,7 +33,12 @@ export function commandLineOf({ words = [] }: Pick<Invocation, 'words'>): string
 
 export interface Command<T> {
   readonly flags: (yargs: Argv) => Argv<T>;
-  readonly run: (args: ArgumentsCamelCase<T>, invocation: Invocation) => Promise<ExitCode>;
+  /** `commands`: all commands, for one that runs others. */
+  readonly run: (
+    args: ArgumentsCamelCase<T>,
+    invocation: Invocation,
+    commands: Commands,
+  ) => Promise<ExitCode>;
 }
 
 /** The parts of a command that are known before it is loaded. */
@@ -41,6 +47,17 @@ export interface CommandHelp {
   readonly usage: string;
   readonly describe: string;
 }
+
+/** An entry in the list of commands. The command is loaded when it runs. */
+export interface CommandEntry extends CommandHelp {
+  readonly group: CommandGroup;
+  /** The command needs root's password, so a stray argument may be that password. */
+  readonly takesPassword?: true;
+  readonly load: () => Promise<RegisteredCommand>;
+}
+
+/** All commands by name. */
+export type Commands = Readonly<Record<string, CommandEntry>>;
 
 /** Loosens the argument type for the table of commands; yargs has checked the flags against the builder by then. */
 export function defineCommand<T>(command: Command<T>): RegisteredCommand {
@@ -51,9 +68,9 @@ export function defineCommand<T>(command: Command<T>): RegisteredCommand {
         describe,
         (y) => command.flags(y),
         (args) =>
-          dispatch(args, () => {
+          dispatch(args, (commands) => {
             if (args['dryRun'] === true && args['quiet'] !== true) printDryRun(invocation.io);
-            return command.run(args, invocation);
+            return command.run(args, invocation, commands);
           }),
       );
     },
@@ -66,6 +83,9 @@ export interface RegisteredCommand {
     help: CommandHelp,
     invocation: Invocation,
     /** Gets the parsed flags, and the function that runs the command in this process. */
-    dispatch: (flags: Readonly<Record<string, unknown>>, run: () => Promise<ExitCode>) => Promise<void>,
+    dispatch: (
+      flags: Readonly<Record<string, unknown>>,
+      run: (commands: Commands) => Promise<ExitCode>,
+    ) => Promise<void>,
   ) => Argv;
 }

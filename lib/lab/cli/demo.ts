@@ -3,8 +3,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Invocation } from '../../cli/command.ts';
-import { main, type Commands } from '../../cli/main.ts';
+import type { Commands, Invocation } from '../../cli/command.ts';
+import { main } from '../../cli/main.ts';
 import { printOut } from '../../cli/terminal/print.ts';
 import { EXIT, FailedError, type ExitCode } from '../../util/errors.ts';
 import { labUp, type RunningLab } from '../control/control.ts';

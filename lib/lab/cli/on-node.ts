@@ -1,8 +1,8 @@
 /** Runs a command as the instance on a node of the lab's mutual pair: with that node's name, uptime and state. */
 
 import { join, resolve } from 'node:path';
-import type { Invocation } from '../../cli/command.ts';
-import { main, type Commands } from '../../cli/main.ts';
+import type { Commands, Invocation } from '../../cli/command.ts';
+import { main } from '../../cli/main.ts';
 import { printFailure, toCommandFailure } from '../../cli/terminal/print.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { livenessOf, thisProcess } from '../../state/lock/owner.ts';

@@ -1,6 +1,7 @@
 /** Invariant 9, checked on a log: advice can be followed as printed, and leads somewhere. */
 
-import { main, type Commands } from '../../../lib/cli/main.ts';
+import type { Commands } from '../../../lib/cli/command.ts';
+import { main } from '../../../lib/cli/main.ts';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { COMMANDS } from '../../../scripts/commands.ts';
 

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Args, FlagTable } from '../../../../lib/cli/arguments/command-line.ts';
-import { main, type Commands } from '../../../../lib/cli/main.ts';
+import type { Commands } from '../../../../lib/cli/command.ts';
+import { main } from '../../../../lib/cli/main.ts';
 import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { COMMANDS } from '../../../../scripts/commands.ts';
 import { wordsOf } from '../../../support/harness/advice-rule.ts';
