@@ -30,6 +30,9 @@ import { evidenceOf } from './gather-evidence.ts';
  */
 export const MIN_OFFLINE_MS = 60_000;
 
+/** What spoils a proof and also forbids a fence. */
+export type SharedCause = 'views' | 'witness';
+
 interface Row {
   readonly row: string;
   readonly level: ProofLevel;
@@ -39,6 +42,7 @@ interface Row {
   readonly raise: 'confirm' | ((e: Evidence, input: ProofInput) => AdvicePart[]);
   /** An alternative to the confirmation. */
   readonly orElse?: string;
+  readonly cause?: SharedCause;
 }
 
 /**
@@ -66,6 +70,7 @@ export const TRUTH_TABLE: readonly Row[] = [
   },
   {
     row: 'the views disagree',
+    cause: 'views',
     level: 0,
     when: (e) => e.disagreement !== null,
     rests: (e) => [e.disagreement ?? ''],
@@ -160,6 +165,7 @@ export const TRUTH_TABLE: readonly Row[] = [
   },
   {
     row: 'silent, and its witness is unclear',
+    cause: 'witness',
     level: 0,
     when: (e) => e.witness !== null,
     rests: (e) => [`node ${e.node} does not respond, but ${e.witness ?? ''}`],
@@ -345,6 +351,10 @@ export function proofOf(input: ProofInput): Proof {
     input,
     raise === 'confirm',
   );
+}
+
+export function sharedCauseOf(proof: Proof): SharedCause | undefined {
+  return TRUTH_TABLE.find(({ row }) => row === proof.row)?.cause;
 }
 
 /** Returns the advice for an online node that does not respond to a read, which is no reason to stop anything. */
