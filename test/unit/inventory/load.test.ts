@@ -423,6 +423,26 @@ test('the keys of other programs name their equivalents', (t) => {
     assert.match(linesOf(t, `${HEAD}${yaml}\n`).join(), expected);
 });
 
+test('a key at the wrong level gets its nearest valid places', (t) => {
+  for (const [yaml, place] of [
+    ['defaults: { auto: true }', 'defaults.failover.auto'],
+    ['defaults: { failover: { failureThreshold: 2 } }', 'defaults.failureThreshold'],
+    ['defaults: { failover: { beforeFailover: never } }', 'defaults.backup.beforeFailover'],
+    ['guests: { a: { vmid: 101, restart: 0 } }', 'guests.a.failover.restart'],
+    ['containers: { a: { vmid: 101, maxAge: 1h } }', 'containers.a.backup.maxAge'],
+    ['guests: { a: { vmid: 101, checks: [{ ping: 10.0.0.1, priority: 1 }] } }', 'guests.a.priority'],
+    ['defaults: { keepApart: { a: [b, c] } }', 'the top level of the file'],
+    ['defaults: { vmid: 101 }', 'guests.NAME.vmid'],
+    ['fence: [manual]', 'nodes.NAME.fence'],
+    ['failoversPerRun: 1', 'limits.failoversPerRun'],
+  ] as const)
+    assert.equal(
+      /is an unknown key {2}move it to ([^,]+)/.exec(linesOf(t, `cluster: home\n${yaml}\n`).join())?.[1],
+      place,
+      yaml,
+    );
+});
+
 test('logging names its equivalent, and a canary takes no interval', (t) => {
   const lines = linesOf(
     t,

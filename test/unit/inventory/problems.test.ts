@@ -96,7 +96,7 @@ const CASES: readonly [string, string, RegExp][] = [
   [
     'a key that belongs elsewhere',
     `${ONE}    failover: { standby: true }\n`,
-    /^13:17 .*standby {2}is an unknown key {2}move it to the same level as failover/,
+    /^13:17 .*standby {2}is an unknown key {2}move it to containers\.dns\.standby/,
   ],
   [
     'a key that belongs to the whole inventory',
