@@ -56,7 +56,8 @@ describe('the command line', { concurrency: 3 }, () => {
     ])
       assert.equal((await proxwarden(words)).stdout, check.stdout);
     assert.match(help.stdout, /\n {2}init {2,}set up the API user/);
-    for (const name of ['audit', 'fence']) assert.match(help.stdout, new RegExp(`\\n {2}${name} `));
+    for (const name of ['audit', 'fence', 'validate', 'workflows'])
+      assert.match(help.stdout, new RegExp(`\\n {2}${name} `));
     assert.equal(
       help.stdout
         .match(/(?<=^ {2})\S+/gm)
@@ -64,7 +65,7 @@ describe('the command line', { concurrency: 3 }, () => {
         .join(' '),
       'check decide backup restore failover check-and-failover',
     );
-    assert.match(help.stdout, /help --all/);
+    assert.match(help.stdout, /help --all[^]*Manual: README\.md/);
     const all = (await proxwarden(['help', '--all'])).stdout;
     for (const name of Object.keys(COMMANDS)) assert.match(all, new RegExp(`\\n {2}${name} `));
     for (const code of [0, 1, 2, 3, 4, 5, 75]) assert.match(all, new RegExp(`\\n {2}${code} +\\S`));

@@ -19,7 +19,9 @@ const STEPS = ['check', 'decide', 'backup', 'restore', 'failover', 'check-and-fa
 const MAIN_COMMANDS = [
   'demo',
   'init',
+  'validate',
   'doctor',
+  'workflows',
   'audit',
   'drill',
   'status',
@@ -46,6 +48,8 @@ Exit codes (treat others as failure)
 
 Try it without Proxmox: proxwarden demo, or proxwarden lab up`;
 
+const MANUAL = 'Manual: README.md and docs/, in the clone or in /usr/share/doc/proxwarden';
+
 type CommandSummaries = Readonly<Record<string, { readonly group: CommandGroup; readonly describe: string }>>;
 
 const TITLE =
@@ -60,6 +64,7 @@ export function shortHelp(commands: CommandSummaries, columns: number): string {
       section('Steps', STEPS, commands),
       section('Set up and operate', MAIN_COMMANDS, commands),
       more,
+      MANUAL,
     ].join('\n\n'),
     columns,
   );
@@ -75,7 +80,7 @@ export function fullHelp(commands: CommandSummaries, columns: number): string {
       commands,
     ),
   );
-  const text = [TITLE, section('Steps', STEPS, commands), ...groups, HELP_FOOTER];
+  const text = [TITLE, section('Steps', STEPS, commands), ...groups, HELP_FOOTER, MANUAL];
   return formatHelp(text.join('\n\n'), columns);
 }
 
