@@ -33,9 +33,14 @@ export async function dryRun(proxwarden: Program, words: readonly string[]): Pro
 
 /** The action, or the obstacle and its fixes. */
 function describe({ container, why, gates }: StoredDecision): string[] {
+  // Whoever dispatches a workflow may have no shell on the ProxWarden host.
+  const inWorkflow = (gate: string, advice: string): string =>
+    gate === 'source' && advice.includes(`\`proxwarden failover ${container} --planned\``)
+      ? 'to move it, run the workflow with `mode: planned`'
+      : advice;
   return [
     `${container}: ${why}`,
-    ...gates.flatMap(({ ok, flip }) => (ok || flip === null ? [] : [`  → ${flip}`])),
+    ...gates.flatMap(({ gate, ok, flip }) => (ok || flip === null ? [] : [`  → ${inWorkflow(gate, flip)}`])),
   ];
 }
 

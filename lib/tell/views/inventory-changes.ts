@@ -70,12 +70,16 @@ export function changesText(changes: readonly InventoryChange[]): string[] {
 }
 
 /** The changes for a pull request. No text of the inventory can become markup, a link or a mention. */
-export function changesMarkdown(changes: readonly InventoryChange[]): string {
+export function changesMarkdown(
+  changes: readonly InventoryChange[],
+  warnings: readonly string[] = [],
+): string {
   const icon = { loses: '🔴', everything: '🔵', changes: '🟡', gains: '🟢' } as const;
   const lines = [
     '### Protection changes',
     '',
     `**${changesSummary(changes)}**`,
+    ...warnings.flatMap((warning) => ['', `⚠️ ${code(warning)}`]),
     ...groupChanges(changes).flatMap((group) => [
       '',
       `${icon[group.kind]} ${headOf(group, code)}`,

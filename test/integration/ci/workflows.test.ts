@@ -287,6 +287,7 @@ test('the workflows run in a separate inventory repository, with the installed p
       const emergency = /^emergency=([0-9a-f]{12})$/m.exec(other.outputs)?.[1];
       assert.ok(id !== undefined && emergency !== undefined, says(shown) + says(other));
       assert.match(shown.summary, /reason: a new disk/);
+      assert.match(shown.summary, /is healthy .*\n {2}→ to move it, run the workflow with `mode: planned`/);
       assert.match(shown.summary, /restore it on pve3 as CT 1000103/);
       assert.ok(shown.summary.includes(`mode \`planned\`, plan \`${id}\`, confirm \`db\``));
       for (const [wrong, why] of [

@@ -90,3 +90,24 @@ test('validate warns of a tracked secret, also when it compares, until its advic
   execSync(/`(git .*?)`/.exec(output)?.[1] ?? 'false', { cwd: dir, stdio: 'pipe' });
   assert.doesNotMatch(await run('validate'), /git tracks/);
 });
+
+for (const [file, isWarned] of [
+  ['ca.pem', true],
+  ['certs/ca.pem', true],
+  ['home.token', false],
+] as const)
+  test(`a comparison ${isWarned ? 'warns' : 'does not warn'} that ${file} is deleted and still in use`, async (t) => {
+    const ca = isWarned ? file : 'ca.pem';
+    const { dir, run } = homelab(t, {
+      'home.yaml': cluster('file:home.token').replace(' }', `, tls: { ca: ${ca} } }`),
+      'home.token': 'text',
+      [ca]: 'text',
+    });
+    assert.doesNotMatch(await run('validate', '--against', 'HEAD'), /is deleted/);
+    git(dir, 'rm', file);
+    const output = await run('validate', '--against', 'HEAD', '--markdown');
+    assert.equal(output.includes(`⚠️ \`${file} is deleted`), isWarned, output);
+    // A file that git has never had may exist on the ProxWarden host.
+    git(dir, 'commit', '-m', 'delete');
+    assert.doesNotMatch(await run('validate', '--against', 'HEAD'), /is deleted/);
+  });
