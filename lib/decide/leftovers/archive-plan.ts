@@ -49,6 +49,22 @@ export function lossesOf({ guest, original, successor, unique, fits }: LossInput
   ];
 }
 
+/** The settings that are lost if an old copy is deleted: the current copy lacks them, and a failback would not add them. */
+export function lostSettings(input: Omit<LossInput, 'unique'>): UniqueData[] {
+  const { original, successor } = input;
+  const lacking = {
+    ...original,
+    raw: original.raw.filter(
+      ({ key, value }) => !successor.raw.some((line) => line.key === key && line.value === value),
+    ),
+    devices: original.devices.filter(({ path }) => !successor.devices.some((other) => other.path === path)),
+  };
+  const keys = new Set([...lacking.raw, ...lacking.devices, ...original.mounts].map(({ key }) => key));
+  return lossesOf({ ...input, original: lacking, unique: [] })
+    .filter(({ name }) => keys.has(name))
+    .map((loss) => ({ ...loss, isArchivable: false }));
+}
+
 /** Proxmox VE's limit for a token, unless the storage sets `max-protected-backups`. */
 const DEFAULT_MAX_PROTECTED = 5;
 

@@ -43,6 +43,7 @@ test('the command keeps all guests that the job already names, including VMs', (
   assert.deepEqual(said(job()), {
     what: 'no backup job covers CT 1000101, the current copy of dns; nightly covers CT 101',
     command: 'pvesh set /cluster/backup/nightly --vmid 101,300,1000101',
+    job: 'nightly',
   });
 });
 
