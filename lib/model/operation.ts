@@ -207,6 +207,8 @@ export const Operation = z.object({
     turn: z.boolean().default(true),
     /** The failover was requested as a failback. Used only for display. */
     failback: z.literal(true).optional(),
+    /** The source passed its checks at the preflight. Used only for advice. */
+    wasHealthy: z.literal(true).optional(),
     /** What keeps a failback from the original vmid, with the remedy. Used only for display. */
     vmidObstacle: z.string().optional(),
     /** The copy exists (its restore has succeeded). */

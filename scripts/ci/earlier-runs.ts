@@ -7,7 +7,7 @@ import { codeBlock, report, type Job } from './job.ts';
 import type { Program } from './program.ts';
 
 const MAX_OPERATIONS = 500;
-const ADVICE = `A move in progress is finished or rolled back, even if its job was cancelled. The service also starts the remaining guests of a confirmed recovery. The remaining guests of a planned move or failback need a new plan.`;
+const ADVICE = `If a job was cancelled, the next check-and-failover finishes its move or rolls it back. The service also starts the remaining guests of a confirmed recovery. The remaining guests of a planned move or failback need a new plan.`;
 
 const History = z.array(
   z.object({
@@ -29,7 +29,7 @@ export async function reportEarlierRuns(job: Job, proxwarden: Program): Promise<
   const lines = (History.safeParse(JSON.parse(stdout || '[]')).data ?? []).flatMap((row) => {
     const { container, label, requestedBy, endedAt, moveText } = row;
     if (requestedBy === undefined || now - (endedAt ?? now) > HOUR_MS) return [];
-    const result = [endedAt === null ? 'in progress' : row.status, moveText ?? []].flat().join(', ');
+    const result = [endedAt === null ? 'not finished' : row.status, moveText ?? []].flat().join(', ');
     return `${container}: ${label} ${result} (${requestedBy.actor}, ${formatAgo(row.startedAt, now)}, ${row.operation})`;
   });
   if (lines.length > 0)

@@ -76,7 +76,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.equal(done.code, 0, told(done));
     assert.match(
       done.stdout,
-      /^dns is running on pve2 as CT 1000101; its permissions, pool and job entries stay with CT 101 until the failback\n$/,
+      /^dns is running on pve2 as CT 1000101; it lacks the changes of [^;]+; its permissions, pool and job entries stay with CT 101 until the failback\n$/,
     );
   });
 

@@ -50,7 +50,7 @@ async function stopAt(
 }
 
 const INTERRUPTED =
-  /proxwarden: (op-\S+) \((\w+)\) was interrupted after [a-z ]+; its progress is in the journal(?:, and the \w+ of CT \d+ on pve\d is still running)?\n {2}→ the next `proxwarden check-and-failover` resumes it; to resume it now, run `proxwarden failover \2 --resume \1`\n$/;
+  /proxwarden: (op-\S+) \((\w+)\) was interrupted after [a-z ]+; its progress is in the journal(?:, and the \w+ of CT \d+ on pve\d is still running)?\n {2}→ to finish it, run `proxwarden failover \2 --resume \1`; the next check-and-failover does that too\n$/;
 
 /** Only the interrupted command needs a separate process. waits/steps.test.ts covers each step of every operation. */
 describe('an interrupted process', { concurrency: 3 }, () => {
@@ -69,7 +69,7 @@ describe('an interrupted process', { concurrency: 3 }, () => {
     assert.ok(stopped.tookMs < AT_ONCE_MS, `${Math.round(stopped.tookMs)} ms after ${told}`);
     const [, id = ''] = INTERRUPTED.exec(stopped.stderr) ?? assert.fail(told);
     const status = await stage.run('status', 'web');
-    assert.match(status.stdout, /failover in progress: /, told);
+    assert.match(status.stdout, /failover unfinished: /, told);
     // A second operation cannot start before the first has ended.
     const second = await stage.run('failover', 'web', '--planned');
     assert.equal(second.code, 75, second.stderr);

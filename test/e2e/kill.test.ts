@@ -82,7 +82,7 @@ describe('kill -9 at random instants', { concurrency: 3 }, () => {
             'check-and-failover',
           ),
         );
-      if ((await stage.run('status', 'web')).stdout.includes('failover in progress')) hits += 1;
+      if ((await stage.run('status', 'web')).stdout.includes('failover unfinished')) hits += 1;
       const there = (): boolean => stage.running().join() === 'db,web,wiki';
       for (let n = 0; n < RUNS_MAX; n += 1) {
         await sleep(600);

@@ -177,7 +177,7 @@ describe("an operator's commands in sequence", () => {
     assert.equal(done.code, 0, told(done));
     assert.match(
       done.stdout,
-      /^dns is running on pve2 as CT 1000101; its permissions, pool and job entries stay with CT 101 until the failback\n$/,
+      /^dns is running on pve2 as CT 1000101; it lacks the changes of [^;]+; its permissions, pool and job entries stay with CT 101 until the failback\n$/,
     );
     const repeated = await stage.run('failover', 'dns', '--plan', id);
     assert.equal(repeated.code, 4, told(repeated));

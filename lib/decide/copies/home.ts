@@ -38,9 +38,14 @@ export function homeOf(
 
 /**
  * The health gate of a failback, which is never urgent. An unhealthy guest stays where it is: it would not be healthy
- * at home either, and the move would add downtime.
+ * at home either, and the move would add downtime. `wayBack`: the better advice if its copy has never worked.
  */
-export function failbackHealthGate({ name }: ProtectedGuest, { kind, reason }: Verdict, home: Target): Gate {
+export function failbackHealthGate(
+  { name }: ProtectedGuest,
+  { kind, reason }: Verdict,
+  home: Target,
+  wayBack: string | null = null,
+): Gate {
   return kind === 'healthy' || kind === 'stopped-by-hand'
     ? pass(
         'home',
@@ -49,7 +54,8 @@ export function failbackHealthGate({ name }: ProtectedGuest, { kind, reason }: V
     : fail(
         'home',
         `a failback requires a healthy guest, but ${kind === 'unhealthy' ? `${name} is unhealthy` : `the health of ${name} is inconclusive`} (${reason})`,
-        `fix the guest first, or run \`proxwarden failover ${name} --planned --to ${home.node}\` to move it anyway`,
+        wayBack ??
+          `fix the guest first, or run \`proxwarden failover ${name} --planned --to ${home.node}\` to move it anyway`,
       );
 }
 

@@ -95,13 +95,13 @@ export function describeRunningOperations(running: readonly Operation[]): Runnin
   }));
 }
 
-export function runningOperationLine({
-  operation,
-  container,
-  kind,
-  step,
-  goesOn,
-}: RunningOperationInfo): string {
+/** `interrupted`: what to show instead, by guest. */
+export function runningOperationLine(
+  { operation, container, kind, step, goesOn }: RunningOperationInfo,
+  interrupted: ReadonlyMap<string, string>,
+): string {
+  const interruption = interrupted.get(container);
+  if (interruption !== undefined) return `${container}: ${interruption}`;
   const what = `${container}: ${kind} ${operation} is in progress (${stepLabel(step)})`;
   return goesOn
     ? `${what} and will finish, because it is past the point of safe rollback`

@@ -1,19 +1,38 @@
 /** Adds to a notice what ProxWarden is doing about an outage, and which guests are still on their way. Pure. */
 
 import { decisionEntry, isQueued, stoppingGate } from '../../decide/gate.ts';
+import { startElsewhereAdvice } from '../../decide/requests/batch-request.ts';
 import { expectedArrivals } from '../../decide/times/forecast.ts';
 import type { About } from '../../model/about.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { getOwn } from '../../util/lists.ts';
+import { listed } from '../../util/text.ts';
 import type { Progress } from './bundling.ts';
 import type { Kind } from './catalogue.ts';
 import type { Notice } from './notices.ts';
 
 const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'unverified', 'moved', 'failed-back']);
 
-export function withOutlook(notice: Notice, { state, running, decisions }: Progress): Notice {
+export function withOutlook(notice: Notice, progress: Progress): Notice {
+  return withSkippedGuests(withRecovery(notice, progress), progress.state);
+}
+
+/** The news of a recovery names the guests that stay on the failed node, because they were stopped before. */
+function withSkippedGuests(notice: Notice, { containers, silent }: Progress['state']): Notice {
+  const { kind = '', name: node } = notice.about ?? {};
+  if (!ARRIVED.has(kind) || node === undefined) return notice;
+  const names = Object.entries(containers).flatMap(([name, { current, stoppedByHand }]) =>
+    stoppedByHand !== null && current?.node === node && nodeKey(current) in silent ? name : [],
+  );
+  if (names.length === 0) return notice;
+  const were = names.length === 1 ? 'was' : 'were';
+  const step = `${listed(names)} ${were} stopped before ${node} failed, and ${were} skipped; ${startElsewhereAdvice(...names)}`;
+  return { ...notice, next: [notice.next ?? [], step].flat().join('; ') };
+}
+
+function withRecovery(notice: Notice, { state, running, decisions }: Progress): Notice {
   const { about, container, topic } = notice;
   if (about === undefined) return notice;
   const adding = (facts: Partial<About>): Notice => ({ ...notice, about: { ...about, ...facts } });

@@ -23,11 +23,11 @@ test('status warns and exits with 5 if the last run was minutes ago', async (t) 
   };
   const fresh = await status(1);
   assert.deepEqual([fresh.code, fresh.stderr], [0, '']);
-  // `check` has just polled, but the health is still that of the last run.
+  // `check` has just polled, which does not show that the runs take place.
   writeObservation(state, { ...world().observation, at: systemClock.now() });
   const stale = await status(12);
   assert.equal(stale.code, 5);
-  assert.match(stale.stderr, /warning: .* the last poll was 12 min ago \(.*`proxwarden check` to poll now/);
+  assert.match(stale.stderr, /warning: .* the last run was 12 min ago \(.*`proxwarden check` to poll now/);
 });
 
 test('before the first run, status reports that and names the command to run', async (t) => {

@@ -236,7 +236,7 @@ writeFileSync(HOLD, '');
 const cancelled = dispatch('failback', planned);
 await eventually('web is being moved', () => Promise.resolve(existsSync(HELD)));
 const next = (): Promise<JobResult> => cancelled.then(privileged);
-assertJob(await dispatch('failback', planned, { runner: next }), false, /web: failback in progress \(owner/);
+assertJob(await dispatch('failback', planned, { runner: next }), false, /web: failback not finished \(owner/);
 assertJob(await cancelled, false, /db: queued/);
 rmSync(HOLD);
 await eventually(

@@ -1,7 +1,7 @@
 /** `proxwarden report`: collects the data of the report, and writes it in the chosen format. */
 
 import { resolve } from 'node:path';
-import { busyGuests } from '../../../act/operation/running.ts';
+import { busyGuests, interruptions } from '../../../act/operation/running.ts';
 import type { Invocation } from '../../../cli/command.ts';
 import { selectGuests } from '../../../cli/guests/select-guests.ts';
 import { stateDir, type CommonArgs } from '../../../cli/locate/directories.ts';
@@ -87,7 +87,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
   const looked = args.offline
     ? null
     : await runDiagnosis({ inventory, stateDir: dir, cluster: args.cluster, only }, invocation);
-  const operations = openOperations(dir, { clock: runtime.clock });
+  const operations = openOperations(dir, { clock: runtime.clock, ...runtime.runner });
   const { cut, problems } = busyGuests({ operations, inventory });
   const now = runtime.clock.now();
   const { days, older, problems: unread } = readDays(store.local, now);
@@ -105,6 +105,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
     standbys: readStandbys(dir),
     operations: operations.list().operations,
     cut,
+    interrupted: interruptions(operations),
     problems: [...problems, ...unread, ...untold, ...drills.problems],
     only,
     period,

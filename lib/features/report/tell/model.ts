@@ -40,8 +40,10 @@ export interface ReportInput {
   /** Stopped copies that a failover can start. */
   readonly standbys?: StandbyRecord | undefined;
   readonly operations: readonly Operation[];
-  /** Interrupted operations: not ended, and not owned by any process. */
+  /** The operations that have not ended. */
   readonly cut: readonly Operation[];
+  /** By guest: what to show about one of those that no process continues. */
+  readonly interrupted?: ReadonlyMap<string, string> | undefined;
   readonly problems: readonly string[];
   readonly only?: ReadonlySet<string> | undefined;
   /** Default: all days that are kept. */

@@ -99,7 +99,7 @@ function outageCause({ cause, container, text }: EventRecord): string | null {
 }
 
 const ENDS: Readonly<Partial<Record<HistoryRow['status'], string>>> = {
-  running: 'in progress',
+  running: 'not finished',
   failed: 'failed',
   error: 'failed',
 };

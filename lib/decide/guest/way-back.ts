@@ -1,0 +1,70 @@
+/** The way back to the copy that a failover has replaced, if the new one has never worked. Pure. */
+
+import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { listedAt } from '../../model/cluster/guest-lookup.ts';
+import { isNodeOnline } from '../../model/cluster/node-online.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { Situation } from '../../model/situation.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { DAY_MS, formatMoment } from '../../util/units.ts';
+import { adoptCommand } from '../copies/identity.ts';
+import type { Assessment } from '../decision-input.ts';
+
+/**
+ * Whether a failover's copy has not passed its checks since it was created. A state that has never seen the guest
+ * healthy, or has not polled it for long, does not show that, unless it has recorded the failure of that failover.
+ */
+export function hasNeverWorked(record: GuestState | undefined, current: Copy, now: number): boolean {
+  if (record === undefined || current.epoch === 0 || current.was !== undefined) return false;
+  const { error, undone, lastHealthyAt } = record;
+  if ((lastHealthyAt ?? 0) >= current.since) return false;
+  const hasFailed = [error, undone].some(
+    (failure) => failure != null && failure.operation === current.operation,
+  );
+  return hasFailed || (lastHealthyAt !== null && now - current.since < DAY_MS);
+}
+
+/** The commands, and what they lose. Null: the copy has worked, or the one before it is not available. */
+export function wayBackAdvice(
+  { guest, verdict, copies: { current, superseded, problems, altered = [] } }: Assessment,
+  { observation, state }: Pick<Situation, 'observation' | 'state'>,
+): string | null {
+  const record = state.containers[guest.name];
+  if (guest.mode !== 'protect' || current === null || problems.length > 0) return null;
+  if (verdict.kind === 'healthy' || verdict.kind === 'inconclusive') return null;
+  // The copy of a guest that was moved while it was stopped has had no chance to work.
+  if (verdict.kind === 'stopped-by-hand' && record?.error == null) return null;
+  if (!hasNeverWorked(record, current, observation.at)) return null;
+  // The attempts on other targets have not worked either.
+  const [original] = superseded
+    .filter(({ epoch, since }) => epoch === 0 || since <= (record?.lastHealthyAt ?? 0))
+    .toSorted((a, b) => b.epoch - a.epoch);
+  const statusOf = (copy: Copy): string | undefined => {
+    const view = observation.clusters[copy.cluster];
+    return view?.quorate === true && isNodeOnline(view, copy.node) ? listedAt(view, copy)?.status : undefined;
+  };
+  if (original === undefined || altered.includes(original) || statusOf(original) !== 'stopped') return null;
+  if (statusOf(current) === undefined) return null;
+  const steps = [
+    ...(statusOf(current) === 'stopped' ? [] : [`\`${guestCommand(current, 'stop')}\` on ${current.node}`]),
+    adoptCommand(guest, original),
+    `\`${guestCommand(original, 'start')}\` on ${original.node}`,
+  ];
+  const loss = `what was written to ${guestLabel(current)} since ${formatMoment(current.since, observation.at)}`;
+  return `to return to ${guestLabel(original)} with its data from before the failover, run ${steps.join(', then ')}. That gives up ${loss}`;
+}
+
+/** The advice by guest. `busy`: the guests whose operation may still make their copy work. */
+export function waysBack(
+  assessments: readonly Assessment[],
+  situation: Pick<Situation, 'observation' | 'state'>,
+  busy: Pick<ReadonlySet<string>, 'has'>,
+): Map<string, string> {
+  return new Map(
+    assessments.flatMap((assessment) => {
+      const { name } = assessment.guest;
+      const advice = busy.has(name) ? null : wayBackAdvice(assessment, situation);
+      return advice === null ? [] : [[name, advice] as const];
+    }),
+  );
+}
