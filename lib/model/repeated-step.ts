@@ -4,7 +4,7 @@ import * as z from 'zod';
 
 export const RepeatedStep = z.object({
   step: z.enum(['stop', 'backup', 'start']),
-  /** What the operator can do meanwhile; absent: the alert of a sick node or of the error state has the advice. */
+  /** What the operator can do meanwhile; absent: the alert of a later poll or of the error state has the advice. */
   next: z.string().optional(),
 });
 export type RepeatedStep = z.infer<typeof RepeatedStep>;

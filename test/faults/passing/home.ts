@@ -4,19 +4,33 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { password } from '../../secrets.ts';
 import { withBlocks } from '../../support/harness/inventory.ts';
+import { readmeSetup } from '../../support/harness/readme.ts';
 import { Stage } from '../../support/harness/stage.ts';
-import { perform } from '../../support/harness/steps.ts';
+import { perform, type Step } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
 import { LOG_LINES, SHOW } from '../../support/switches.ts';
-import type { Row } from './table.ts';
+import { isReadme, type Row } from './table.ts';
+
+/** The README's inventory, with the lab's token and guest. */
+function readmeInventory(): string {
+  return readmeSetup()
+    .inventory.replace(/token: .*\n.*tls: .*/, 'token: env:PROXWARDEN_TOKEN')
+    .replace('restoreStorage: local-lvm', 'restoreStorage: pool')
+    .replace('dns:', 'web:')
+    .replace('10.0.0.53:53', '10.0.0.101:80');
+}
 
 export class Unattended {
   readonly stage: Stage;
   readonly #hosts: readonly string[];
+  readonly #argv: readonly string[];
+  #stoppedMs = 0;
+  #stoppedAt: number | null = null;
 
   /** `edit` changes the inventory. */
   constructor(layout: Row['layout'], edit = (text: string): string => text) {
-    const nodes = ['pve1', 'pve2', 'pve3'].slice(0, layout === 'two nodes' ? 2 : 3);
+    const nodes = ['pve1', 'pve2', 'pve3'].slice(0, layout === 'two nodes' || isReadme(layout) ? 2 : 3);
+    const isVm = layout.endsWith('a VM');
     const web = {
       vmid: 101,
       name: 'web',
@@ -36,12 +50,14 @@ export class Unattended {
         { id: 'pool', type: 'lvmthin', content: ['rootdir', 'images'] },
         { id: 'nas', type: layout === 'a backup server' ? 'pbs' : 'nfs', content: ['backup'], shared: true },
       ],
-      containers: layout === 'a VM' ? [] : [web],
-      vms: layout === 'a VM' ? [web] : [],
+      containers: isVm ? [] : [web],
+      vms: isVm ? [web] : [],
       backups: [{ vmid: 101, age: '4h' }],
     });
     const inventory = edit(
-      withBlocks(`cluster: home
+      isReadme(layout)
+        ? readmeInventory()
+        : withBlocks(`cluster: home
 api: $${nodes.length === 2 ? 'two' : 'three'}-nodes
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 nodes:
@@ -57,6 +73,10 @@ guests:
     );
     this.stage = new Stage(world, { inventory });
     this.#hosts = layout === 'all nodes' ? nodes : [];
+    this.#argv = isReadme(layout)
+      ? readmeSetup().argv
+      : ['check-and-failover', ...(layout === 'all nodes' ? ['--detach'] : [])];
+    this.stage.lab.onChange(() => this.#countStoppedTime());
     if (layout !== 'a password') return;
     const file = join(this.stage.folder, 'home.password');
     writeFileSync(file, `${password('root')}\n`, { mode: 0o600 });
@@ -65,7 +85,19 @@ guests:
     );
   }
 
-  step(...steps: string[]): Promise<void> {
+  #countStoppedTime(): void {
+    const now = this.stage.clock.now();
+    this.#stoppedMs += now - (this.#stoppedAt ?? now);
+    this.#stoppedAt = this.stage.labs.running().length === 0 ? now : null;
+  }
+
+  /** The total time during which no copy of web has run. */
+  get stoppedMinutes(): number {
+    this.#countStoppedTime();
+    return this.#stoppedMs / 60_000;
+  }
+
+  step(...steps: Step[]): Promise<void> {
     return perform(this.stage, ...steps);
   }
 
@@ -77,7 +109,7 @@ guests:
     for (let n = 0; n < count && !isDone(); n += 1) {
       for (const host of this.#hosts.length === 0 ? ['a'] : this.#hosts.filter(isOn)) {
         stage.who = host;
-        stage.background(['check-and-failover', ...(this.#hosts.length === 0 ? [] : ['--detach'])]);
+        stage.background(this.#argv);
       }
       await stage.clock.advance(60_000);
       stage.check();

@@ -1,5 +1,8 @@
 /** The rows of passing-troubles.test.ts: a layout, an outage, the step at which a second trouble begins, and that trouble. */
 
+import type { Step } from '../../support/harness/steps.ts';
+import { TASK_ERRORS, type TaskVerb, type Wording } from '../../support/harness/task-errors.ts';
+
 export const LAYOUTS = [
   'a container',
   'a VM',
@@ -8,6 +11,8 @@ export const LAYOUTS = [
   'all nodes',
   'a password',
   'a backup server',
+  'the README',
+  'the README with a VM',
 ] as const;
 
 export const OUTAGES = { service: 'break web on pve1', node: 'kill pve1' } as const;
@@ -21,8 +26,11 @@ const CALLS = {
   verify: START,
 } as const;
 
-const LOCKED = "can't lock file '/var/lock/pve-manager/pve-storage-local' - got timeout";
-/** The steps that begin and end each trouble. TASK and CALL are those of the row's step. */
+const TROUBLE_MINUTES = 3;
+/** Longer than a repeated attempt may keep its guest stopped. */
+const SLOW_MINUTES = 8;
+
+/** The steps that begin and end each trouble. CALL is that of the row's step. */
 const TROUBLES = {
   'the NAS is away': ['unmount nas', 'mount nas'],
   'the NAS is full': ['fill nas', 'drain nas'],
@@ -32,18 +40,45 @@ const TROUBLES = {
   'the target loses quorum': ['link of pve2 cut', 'link of pve2 mended'],
   'the target reboots': ['reboot pve2'],
   "our host's cable is out": ['runner cut', 'runner mended'],
-  'the task fails': [`each TASK of 101 fails with ${LOCKED}`, 'tasks well'],
-  'the task fails on the target': [`each TASK of 101 on pve2 fails with ${LOCKED}`, 'tasks well'],
   'one request is refused': [
     "1 times /CALL/ answers 500 cfs-lock 'storage-nas' error: got lock request timeout",
   ],
 } as const;
 
+interface TaskTrouble {
+  readonly wording: Wording;
+  readonly node?: string;
+  readonly isSlow?: true;
+}
+
+/** Each task of the row's step that begins during the trouble fails. */
+const TASK_TROUBLES = {
+  'the task fails': { wording: 'plain' },
+  'the task times out': { wording: 'timeout' },
+  'the task meets a lock': { wording: 'lock' },
+  'the task fails on the target': { wording: 'plain', node: 'pve2' },
+  'the task times out on the target': { wording: 'timeout', node: 'pve2' },
+  'the task fails slowly': { wording: 'plain', isSlow: true },
+  'the task times out slowly': { wording: 'timeout', isSlow: true },
+} as const satisfies Record<string, TaskTrouble>;
+
 export interface Row {
   readonly layout: (typeof LAYOUTS)[number];
   readonly outage: keyof typeof OUTAGES;
   readonly step: keyof typeof CALLS;
-  readonly trouble: keyof typeof TROUBLES;
+  readonly trouble: keyof typeof TROUBLES | keyof typeof TASK_TROUBLES;
+}
+
+function isTaskTrouble(trouble: Row['trouble']): trouble is keyof typeof TASK_TROUBLES {
+  return trouble in TASK_TROUBLES;
+}
+
+function isTaskVerb(step: Row['step']): step is TaskVerb {
+  return step in TASK_ERRORS;
+}
+
+export function isReadme(layout: Row['layout']): boolean {
+  return layout.startsWith('the README');
 }
 
 function keysOf<Key extends string>(table: Readonly<Record<Key, unknown>>): Key[] {
@@ -52,25 +87,42 @@ function keysOf<Key extends string>(table: Readonly<Record<Key, unknown>>): Key[
 
 function canHappen({ layout, outage, step, trouble }: Row): boolean {
   if (outage === 'node' && (step === 'stop' || step === 'dump')) return false;
-  if (trouble === 'the task fails') return step !== 'stop' && step !== 'verify';
-  if (trouble === 'the task fails on the target') return step === 'start' && outage === 'service';
+  // The README has no fence, so its owner confirms a node failure.
+  if (isReadme(layout) && outage === 'node') return false;
+  if (isTaskTrouble(trouble))
+    return 'node' in TASK_TROUBLES[trouble] ? step === 'start' && outage === 'service' : isTaskVerb(step);
   if (trouble === 'one request is refused') return step !== 'verify';
   if (trouble === "the target's mount hangs") return layout !== 'a backup server';
   return trouble !== "our host's cable is out" || layout !== 'all nodes';
 }
 
+const ALL_TROUBLES = [...keysOf(TROUBLES), ...keysOf(TASK_TROUBLES)];
+
 export const ROWS: readonly Row[] = LAYOUTS.flatMap((layout) =>
   keysOf(OUTAGES).flatMap((outage) =>
-    keysOf(CALLS).flatMap((step) => keysOf(TROUBLES).map((trouble) => ({ layout, outage, step, trouble }))),
+    keysOf(CALLS).flatMap((step) => ALL_TROUBLES.map((trouble) => ({ layout, outage, step, trouble }))),
   ),
 ).filter(canHappen);
+
+/** Each trouble once, spread over the layouts and steps, and the README's setup, whose polls cost six times as much. */
+export const SAMPLE: readonly Row[] = [
+  ...ALL_TROUBLES.flatMap((trouble, index) => {
+    const rows = ROWS.filter((row) => row.trouble === trouble && !isReadme(row.layout));
+    return rows[(index * 17) % rows.length] ?? [];
+  }),
+  { layout: 'the README', outage: 'service', step: 'restore', trouble: 'the task times out' },
+  {
+    layout: 'the README with a VM',
+    outage: 'service',
+    step: 'start',
+    trouble: 'the task fails on the target',
+  },
+  { layout: 'a VM', outage: 'service', step: 'restore', trouble: 'the target loses quorum' },
+];
 
 /**
  * An exception: a target that is silent for minutes, with a copy that may run, is fenced like any failed node. No
  * unattended run powers a node on (invariant 5), and this home has no other target.
- *
- * A second one does not occur here, because this home polls once a minute. With faster polls, two restores can fail
- * within the three minutes, which uses up `failover.maxPerDay` after a service failure.
  */
 export function mayFenceTarget({ step, trouble }: Row): boolean {
   return trouble === "the target's cable is out" && step === 'verify';
@@ -80,13 +132,34 @@ export function nameOf({ layout, outage, step, trouble }: Row): string {
   return `${layout}, ${outage}, ${step}: ${trouble}`;
 }
 
+/** The total time for which a guest on an online node may be stopped: the trouble, a pause after it, and the moves. */
+export function maxStoppedMinutes(row: Row): number {
+  const isSlow = isTaskTrouble(row.trouble) && 'isSlow' in TASK_TROUBLES[row.trouble];
+  return (isSlow ? SLOW_MINUTES : TROUBLE_MINUTES) + (mayFenceTarget(row) ? 12 : 6);
+}
+
 /** The steps that arm the row's trouble. The service needs ten seconds, so five after its start it is being verified. */
-export function armingSteps({ step, trouble }: Row, minutes: number): string[] {
+export function armingSteps({ step, trouble }: Row): Step[] {
+  if (isTaskTrouble(trouble)) return isTaskVerb(step) ? [failingTasks(step, TASK_TROUBLES[trouble])] : [];
   const [begin, end] = TROUBLES[trouble];
   if (trouble === 'one request is refused') return [begin.replace('CALL', CALLS[step])];
   const [when, delay] = [`before /${CALLS[step]}/: `, step === 'verify' ? 'in 5s: ' : ''];
-  return [
-    when + delay + begin.replace('TASK', step),
-    ...(end === undefined ? [] : [`${when}in ${minutes}m: ${end}`]),
-  ];
+  return [when + delay + begin, ...(end === undefined ? [] : [`${when}in ${TROUBLE_MINUTES}m: ${end}`])];
+}
+
+/** The trouble begins with the first such task of the move. The start of a restart in place comes before that. */
+function failingTasks(verb: TaskVerb, { wording, node, isSlow }: TaskTrouble): Step {
+  return ({ lab, clock }) => {
+    let since: number | undefined;
+    lab.failTasks((task) => {
+      if (task.type.slice(2) !== verb || task.node !== (node ?? task.node)) return undefined;
+      if (since === undefined && verb === 'start' && task.node === 'pve1') return undefined;
+      since ??= clock.now();
+      if (clock.now() - since >= TROUBLE_MINUTES * 60_000) return undefined;
+      return {
+        error: TASK_ERRORS[verb][wording],
+        ...(isSlow === true ? { afterMs: SLOW_MINUTES * 60_000 } : {}),
+      };
+    });
+  };
 }

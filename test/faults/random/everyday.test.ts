@@ -10,12 +10,14 @@ import { test } from 'node:test';
 import { MINUTE_MS } from '../../../lib/util/units.ts';
 import { numbers } from '../../numbers.ts';
 import { withBlocks } from '../../support/harness/inventory.ts';
+import { readmeSetup } from '../../support/harness/readme.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { playOn } from '../../support/harness/steps.ts';
+import { TASK_ERRORS, type Wording } from '../../support/harness/task-errors.ts';
 import { WorldFile } from '../../support/harness/world.ts';
 import { RUNS, SEED, SHOW } from '../../support/switches.ts';
 
-const SAMPLE = [1, 2, 4, 5, 6, 7, 8, 9, 10, 288148103];
+const SAMPLE = [1, 2, 4, 5, 6, 307, 8, 9, 10, 288148103];
 const DAY = 1440;
 /** Polls are frequent for this many minutes, and then as rare as they may be for failures to count. */
 const DENSE = 26;
@@ -28,7 +30,9 @@ const RESTARTED_AFTER = 7;
 
 interface Trouble {
   /** `on`: ` on pve1` if the trouble stays with the node. */
-  readonly begin: (on: string, seconds: number, hidesWrites: boolean) => string[];
+  readonly begin: (on: string, seconds: number, hidesWrites: boolean, wording: Wording) => string[];
+  /** Its tasks fail, so a story is also played in the README's setup. */
+  readonly failsTasks?: true;
   /** The minutes after which version 0.5.0 served from another node: with one poll a minute, and with six. */
   readonly curedAfter?: readonly [number, number];
   /** For this many minutes, the guest does work that a stop would interrupt. */
@@ -42,11 +46,12 @@ const TROUBLES = {
   dead: { begin: (on) => [`break web${on}`], curedAfter: [6.2, 5.4] },
   frozen: { begin: (on) => [`web responds never${on}`], curedAfter: [6.4, 5.9] },
   'cannot restore': {
-    begin: (on, seconds) => [
-      `each restore of 101${on === '' ? '' : ' on pve2'} fails with unsupported version`,
+    failsTasks: true,
+    begin: (on, seconds, _, wording) => [
+      `each restore of 101${on === '' ? '' : ' on pve2'} fails with ${TASK_ERRORS.restore[wording]}`,
       ...(seconds % 2 === 0
         ? ['break web on pve1']
-        : ['each start of 101 on pve1 fails with bad boot', 'crash 101']),
+        : [`each start of 101 on pve1 fails with ${TASK_ERRORS.start[wording]}`, 'crash 101']),
     ],
   },
   '5xx': { begin: (on) => [`web responds with status 502${on}`], curedAfter: [6.2, 5.4] },
@@ -61,7 +66,11 @@ const TROUBLES = {
   },
   'disk full': { begin: () => ['disk of 101 is 100% full', 'web responds with status 500'] },
   'cannot start': {
-    begin: (on) => [`each start of 101${on} fails with no such device`, 'crash 101'],
+    failsTasks: true,
+    begin: (on, _, __, wording) => [
+      `each start of 101${on} fails with ${TASK_ERRORS.start[wording]}`,
+      'crash 101',
+    ],
     curedAfter: [6.3, 5.7],
   },
   'disk check': { begin: (on) => [`break web${on}`, 'web reads its disk for 10m'], worksFor: 10 },
@@ -81,7 +90,7 @@ function draw(seed: number) {
   const oneOf = <T>(first: T, ...more: T[]): T => more[Math.floor(random() * (more.length + 1))] ?? first;
   const all: [string, Trouble][] = Object.entries(TROUBLES);
   const [name, trouble] = all[seed % all.length] ?? assert.fail();
-  return {
+  const story = {
     name,
     trouble,
     minutes: oneOf(1, 4, 12, DENSE, 180, DAY, DAY),
@@ -97,12 +106,16 @@ function draw(seed: number) {
     bootSeconds: oneOf(0, 40),
     shutdownSeconds: oneOf(3, 3, 90),
     failsAgain: oneOf(true, false, false),
+    wording: oneOf<Wording>('plain', 'timeout', 'lock'),
   };
+  // The README's setup has a NAS, and polls from a separate host.
+  const isReadme = trouble.failsTasks === true && story.hasNas && story.isService;
+  return { ...story, isReadme };
 }
 type Story = ReturnType<typeof draw>;
 
-function stageOf({ kind, hasNas, storage, memoryUse, bootSeconds, shutdownSeconds }: Story): Stage {
-  const disk = { storage: 'pool', diskMiB: 400, usedMiB: 100 };
+function stageOf({ kind, hasNas, storage, memoryUse, bootSeconds, shutdownSeconds, isReadme }: Story): Stage {
+  const disk = { storage: 'local-lvm', diskMiB: 400, usedMiB: 100 };
   const web = {
     vmid: 101,
     name: 'web',
@@ -118,12 +131,12 @@ function stageOf({ kind, hasNas, storage, memoryUse, bootSeconds, shutdownSecond
     nodes: [node],
   });
   const world = WorldFile.parse({
-    onNodes: true,
+    onNodes: !isReadme,
     memoryUse,
     nodes: hasNas ? ['pve1', 'pve2', 'pve3'] : ['pve1', 'pve2'],
     storages: [
       { id: 'local', content: ['backup'] },
-      { id: 'pool', type: storage, content: ['rootdir', 'images'] },
+      { id: 'local-lvm', type: storage, content: ['rootdir', 'images'] },
       ...(hasNas
         ? [{ id: 'nas', type: 'nfs', content: ['backup'], shared: true }]
         : [keeper('pve1'), keeper('pve2')]),
@@ -131,16 +144,17 @@ function stageOf({ kind, hasNas, storage, memoryUse, bootSeconds, shutdownSecond
     ...(kind === 'lxc' ? { containers: [web] } : { vms: [{ ...web, bootSeconds }] }),
     backups: [{ vmid: 101, storage: hasNas ? 'nas' : 'local', age: '2h' }],
   });
-  const inventory = withBlocks(`cluster: home
-api: $${hasNas ? 'three' : 'two'}-nodes
-shell: local
+  const defaults = `shell: local
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
-notify:
-  to: [email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }]
 defaults:
   interval: 10s
   backup: { maxAge: 30h, storage: ${hasNas ? 'nas' : '[proxwarden-pve1, proxwarden-pve2], copy: { from: local }'} }
-  failover: { auto: true, restoreStorage: pool }
+  failover: { auto: true, restoreStorage: local-lvm }`;
+  const inventory = withBlocks(`cluster: home
+api: $${hasNas ? 'three' : 'two'}-nodes
+notify:
+  to: [email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: a@example.org, to: b@example.org }]
+${isReadme ? readmeSetup().defaults : defaults}
 guests:
   web: { vmid: 101, nodes: [pve2, ${hasNas ? 'pve3, ' : ''}pve1], checks: [http: 'http://10.0.0.101/'] }
 `);
@@ -152,9 +166,14 @@ async function play(story: Story, stage: Stage, step: (text: string) => Promise<
   const hidesWrites = kind === 'lxc' && story.storage === 'zfspool';
   const delay = isRecorder && !hidesWrites ? REBOOT_GRACE : 0;
   const { lab, labs, network, clock } = stage;
-  const polls = `cron on pve1 --detach${isService ? ' --for 55s --every 10s' : ''}`;
+  const poll = async (...flags: string[]): Promise<void> => {
+    if (story.isReadme) stage.background(flags.length === 0 ? ['check-and-failover'] : readmeSetup().argv);
+    else await step(['cron on pve1 --detach', ...flags].join(' '));
+  };
+  const dense = isService ? ['--for 55s --every 10s'] : [];
   if (isRecorder) for (const text of ['101 always writes 3 MB/s', 'wait 2h']) await step(text);
-  for (const text of ['cron on pve1, 2 times', 'join', 'wait 1m']) await step(text);
+  for (const text of [story.isReadme ? 'cron 2' : 'cron on pve1, 2 times', 'join', 'wait 1m'])
+    await step(text);
   const before = lab.storages.archives.map(({ at }) => at);
   const [begunAt, mailsBefore] = [clock.now(), stage.mails.length];
   const elapsed = (): number => (clock.now() - begunAt) / MINUTE_MS;
@@ -183,7 +202,8 @@ async function play(story: Story, stage: Stage, step: (text: string) => Promise<
   };
   lab.onChange(note);
 
-  for (const text of trouble.begin(staysWithNode ? ' on pve1' : '', seconds, hidesWrites)) await step(text);
+  for (const text of trouble.begin(staysWithNode ? ' on pve1' : '', seconds, hidesWrites, story.wording))
+    await step(text);
   let isOver = false;
   const isSettled = (): boolean =>
     (isOver || curedAfter < Infinity) && clock.now() - servingSince > SETTLED * MINUTE_MS;
@@ -194,7 +214,7 @@ async function play(story: Story, stage: Stage, step: (text: string) => Promise<
     }
     note();
     const next = begunAt + (Math.round(elapsed()) + (elapsed() < DENSE ? 1 : SPARSE)) * MINUTE_MS;
-    await step(elapsed() < DENSE ? polls : 'cron on pve1 --detach');
+    await poll(...(elapsed() < DENSE ? dense : []));
     if (clock.now() < next) await step(`wait ${next - clock.now()}ms`);
   }
   await step('join');
@@ -213,7 +233,8 @@ async function play(story: Story, stage: Stage, step: (text: string) => Promise<
   if (staysWithNode && minutes > limit) assert.ok(curedAfter <= limit, `cured after ${curedAfter} min`);
   const mails = stage.mails.slice(mailsBefore);
   const backups = labs.calls.filter((call) => call.includes('/vzdump '));
-  assert.ok(backups.length <= 3, `${backups.length} backups`);
+  // Each of six attempts may back the guest up, and so does its copy.
+  assert.ok(backups.length <= (story.name === 'cannot restore' ? 7 : 3), `${backups.length} backups`);
   assert.ok(labs.containers().length <= 3, `${labs.containers().length} copies`);
   assert.ok(mails.length <= 12, mails.map(({ subject }) => subject).join('\n'));
   assert.ok(
@@ -234,8 +255,10 @@ async function play(story: Story, stage: Stage, step: (text: string) => Promise<
   ])
     await step(text);
   const until = elapsed() + RESTARTED_AFTER + delay;
-  while (serving() === undefined && elapsed() < until)
-    for (const text of [polls, 'wait 59s']) await step(text);
+  while (serving() === undefined && elapsed() < until) {
+    await poll(...dense);
+    await step('wait 59s');
+  }
   await step('join');
   assert.ok(serving() !== undefined, 'a second failure is not cured by a restart');
   assert.deepEqual(faults, []);

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { TASK_ERRORS } from '../../support/harness/task-errors.ts';
 import { RUNS, SEED } from '../../support/switches.ts';
 import { onNode } from './default-setup/terminal.ts';
 import { inSickHome, recoveryCommands, type SickHome } from './sick-node/home.ts';
@@ -26,8 +27,8 @@ const FAULTS = {
       ...home.containers.map((name) => `break ${name} on pve1`),
     ),
   async 'no start'({ stage: { lab }, apps }) {
-    lab.failTasks(({ node, type }) =>
-      node === 'pve1' && type.endsWith('start') ? { error: 'startup failed' } : undefined,
+    lab.failTasks(({ node, type, id }) =>
+      node === 'pve1' && type.endsWith('start') ? { error: startError(id) } : undefined,
     );
     for (const n of apps.keys()) lab.crash(110 + n, 'pve1');
   },
@@ -43,6 +44,11 @@ const FAULTS = {
     for (const name of home.apps) home.breakUntilRestart(name);
   },
 } satisfies Record<string, (home: SickHome) => Promise<void>>;
+
+/** Every other guest fails with a word on which ProxWarden branches. */
+function startError(vmid: string): string {
+  return TASK_ERRORS.start[Number(vmid) % 2 === 0 ? 'plain' : 'timeout'];
+}
 
 const stories = fc.record({
   fault: fc.constantFrom(...Object.entries(FAULTS)),

@@ -28,7 +28,10 @@ const announcement = ({ stage }: Unattended) =>
 async function announced(home: Unattended): Promise<void> {
   await home.step(...DEAD);
   await home.minutes(12, () => announcement(home) !== undefined);
-  assert.match(announcement(home)?.text ?? '', /loses the changes since 08:00/);
+  assert.match(
+    announcement(home)?.text ?? '',
+    /^.*→ If pool stays inactive.*loses the changes since 08:00.*`proxwarden pause`/,
+  );
 }
 
 async function fallsBackAfterFiveMinutes(home: Unattended): Promise<void> {
@@ -105,6 +108,21 @@ for (const step of [
     await home.minutes(12);
     assert.equal(home.hasLostData, false);
     assert.ok(home.calls(/pve1\/vzdump/) <= 5);
+  });
+
+for (const [begin, end] of [
+  ['pause --reason repair', 'unpause'],
+  ['maintenance web --for 2h', 'maintenance end web'],
+])
+  story(`"${end}" brings a new announcement, and five more minutes`, async (home) => {
+    await announced(home);
+    await home.step(`run ${begin}`);
+    await home.minutes(6);
+    await home.step(`run ${end}`);
+    home.stage.mails.splice(0);
+    await home.minutes(6, () => announcement(home) !== undefined);
+    assert.notEqual(announcement(home), undefined);
+    await fallsBackAfterFiveMinutes(home);
   });
 
 for (const [what, steps, backup] of [

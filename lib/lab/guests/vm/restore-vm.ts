@@ -13,7 +13,7 @@ import { isDirectory, isPbs, isThick, allowsContent } from '../../storage/types.
 import { TaskAborted, TaskFailure } from '../../tasks.ts';
 import type { Worker } from '../../tasks.ts';
 import type { World } from '../../world.ts';
-import { changedConfig, netKeys, parseConfig, parseProperties, sizeMiB } from '../config.ts';
+import { changedConfig, formatConfig, netKeys, parseConfig, parseProperties, sizeMiB } from '../config.ts';
 import type { GuestConfig } from '../config.ts';
 import { spawnStart } from '../power.ts';
 import { restoredVmConfig, type RestoreVmRequest } from './create-vm.ts';
@@ -31,6 +31,9 @@ const BARE: GuestConfig = { description: '', values: new Map([['memory', '128']]
 /** The config while the disks are being read from a backup server, and since 9.3 from a file (Proxmox's source). */
 const LOCKED = changedConfig(BARE, new Map([['lock', 'create']]));
 
+/** The config of a new VM until the archive's header has been read. A loss of quorum or power then leaves the lock. */
+const RESERVED: GuestConfig = { description: '', values: new Map([['lock', 'create']]) };
+
 export async function runRestoreVm(
   world: World,
   worker: Worker,
@@ -43,6 +46,8 @@ export async function runRestoreVm(
     await restore(world, worker, caller, request);
   } catch (error) {
     if (!(error instanceof TaskFailure || error instanceof TaskAborted)) throw error;
+    if (world.cfs.read(node, vmid) === formatConfig(RESERVED) && world.nodes.quorate(node))
+      world.cfs.write(node, vmid, '', 'qemu');
     if (removesRemains && world.nodes.quorate(node)) world.cfs.remove(node, vmid);
     else
       worker.log(
@@ -87,6 +92,7 @@ async function restore(
     ? readSnapshot(world, worker, request, { archive, server: from })
     : readFile(world, worker, request, archive);
   const saved = disksOf(archived).filter(([, value]) => isSaved(value));
+  if (world.cfs.read(node, vmid) === '') world.cfs.write(node, vmid, formatConfig(RESERVED), 'qemu');
   await source.open(saved.map(([key, value]) => [key, sizeMiB(parseProperties(value).get('size'))]));
   const targets = new Map(
     saved.map(([key, value]) => [key, targetOf(world, request, source, volumeIn(value))]),

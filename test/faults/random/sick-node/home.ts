@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
 import { withBlocks } from '../../../support/harness/inventory.ts';
+import { readmeSetup } from '../../../support/harness/readme.ts';
 import { WorldFile } from '../../../support/harness/world.ts';
 import { LOG_LINES, SHOW } from '../../../support/switches.ts';
 import { Home, ONE_POLL, type Received } from '../default-setup/home.ts';
@@ -95,10 +96,7 @@ function inventoryOf(layout: Layout): string {
 api: $${layout.nodes === 2 ? 'two' : 'three'}-nodes
 notify:
   to: [email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: proxwarden@example.org, to: me@example.org }]
-defaults:
-  interval: 10s
-  backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local-lvm }
+${readmeSetup().defaults}
   ${layout.defaults ?? ''}
 guests:
 ${entries.join('\n')}
@@ -232,7 +230,7 @@ export async function inSickHome(layout: Layout, story: (home: SickHome) => Prom
     if (layout.isSparse === true) home.service = ONE_POLL;
     if ((layout.setup ?? 'cron') === 'cron') {
       stage.inventory(inventoryOf(layout));
-      if (layout.isSparse !== true) home.service = 'check-and-failover --for 55s --quiet';
+      if (layout.isSparse !== true) home.service = readmeSetup().argv.join(' ');
       await home.minutes(1);
     } else await home.init();
     if (layout.hasPlugs === true) await addPlugs(home);
