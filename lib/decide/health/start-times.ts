@@ -19,9 +19,13 @@ const SLACK_MS = 15_000;
 /** The maximum time from our start request, or from a copy becoming current, to the actual start. */
 const OWN_START_WINDOW_MS = 120_000;
 
-/** Since when the current copy has been running; undefined: unknown. */
+/**
+ * Since when the current copy has been running; undefined: unknown. The backup of a stopped VM starts a QEMU process,
+ * which has an uptime and may be reported as running.
+ */
 export function runningSince(view: ClusterView | undefined, current: Copy | null): number | undefined {
-  return current === null ? undefined : detailOf(view, current)?.startedAt;
+  const detail = current === null ? undefined : detailOf(view, current);
+  return detail?.status === 'running' && detail.lock !== 'backup' ? detail.startedAt : undefined;
 }
 
 type StartRecord = Pick<
