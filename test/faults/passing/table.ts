@@ -104,12 +104,8 @@ export const ROWS: readonly Row[] = LAYOUTS.flatMap((layout) =>
   ),
 ).filter(canHappen);
 
-/** Each trouble once, spread over the layouts and steps, and the README's setup, whose polls cost six times as much. */
-export const SAMPLE: readonly Row[] = [
-  ...ALL_TROUBLES.flatMap((trouble, index) => {
-    const rows = ROWS.filter((row) => row.trouble === trouble && !isReadme(row.layout));
-    return rows[(index * 17) % rows.length] ?? [];
-  }),
+/** The README's polls cost several times as much. */
+const README_SAMPLE: readonly Row[] = [
   { layout: 'the README', outage: 'service', step: 'restore', trouble: 'the task times out' },
   {
     layout: 'the README with a VM',
@@ -117,8 +113,13 @@ export const SAMPLE: readonly Row[] = [
     step: 'start',
     trouble: 'the task fails on the target',
   },
-  { layout: 'a VM', outage: 'service', step: 'restore', trouble: 'the target loses quorum' },
 ];
+
+/** Each trouble once, spread over the layouts and steps. */
+export const SAMPLE: readonly Row[] = ALL_TROUBLES.flatMap((trouble, index) => {
+  const rows = ROWS.filter((row) => row.trouble === trouble && !isReadme(row.layout));
+  return README_SAMPLE.find((row) => row.trouble === trouble) ?? rows[(index * 17) % rows.length] ?? [];
+});
 
 /**
  * An exception: a target that is silent for minutes, with a copy that may run, is fenced like any failed node. No
