@@ -1,11 +1,13 @@
 /** Determines how certain it is that a copy is not running, with a truth table over the evidence. Pure. */
 
 import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Proof, ProofLevel } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { advice, type Advice, type AdvicePart } from '../../model/remedy.ts';
 import { formatDuration } from '../../util/units.ts';
+import { isSameVmid } from '../copies/clusters-and-vmids.ts';
 import { stopOrphanCommand } from '../copies/orphans.ts';
 import { otherResponderText, silenceResponder } from '../nodes/address-conflicts.ts';
 import { poweredNodeAdvice } from '../nodes/prove-off.ts';
@@ -101,7 +103,7 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.alive,
     rests: (e) => [`node ${e.node} is online`, ...e.missing],
-    raise: (e) => [e.denied ? stopAdvice(e) : checkApiAdvice(e.node)],
+    raise: (e, input) => [e.denied ? stopAdvice(e, input) : checkApiAdvice(e.node)],
   },
   {
     row: 'silent, but one of its addresses answers',
@@ -362,10 +364,17 @@ export function checkApiAdvice(node: string): string {
   return `run \`systemctl status pveproxy pvedaemon\` on ${node}, and fix the error that it or the API reports`;
 }
 
-function stopAdvice(e: Evidence): string {
+function stopAdvice(e: Evidence, { observation, state, copy, isSource }: ProofInput): string {
   if (e.movedFor !== null)
     return `run \`${stopOrphanCommand(e)}\` on ${e.node} to stop the guest that runs without a config`;
   const unlock = e.hasStaleLock ? `run \`${guestCommand(e, 'unlock')}\` on ${e.node}, then ` : '';
+  const { status, onboot } = detailOfCopy(observation, copy) ?? {};
+  const isCurrent = Object.values(state.containers).some(
+    ({ current }) => current !== null && isSameVmid(current, copy),
+  );
+  // Without scheduled runs, nothing has done that since the node returned.
+  if (status === 'stopped' && onboot === true && isSource !== true && !isCurrent)
+    return `${unlock}run \`proxwarden reconcile\`, which sets onboot=0 on ${guestLabel(e)}`;
   return `${unlock}stop ${guestLabel(e)} on ${e.node} and set onboot=0`;
 }
 

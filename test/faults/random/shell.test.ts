@@ -130,7 +130,8 @@ async function play(
   const result = await operator.run(`proxwarden ${command}`, interruption);
   if (operator.interruptions > before)
     await operator.run(`proxwarden ${next === 'the same' ? command : next}`);
-  else if (result.code !== 0) await operator.follow(result, () => false, repair !== undefined);
+  else if (result.code !== 0)
+    await operator.follow(result, () => false, repair !== undefined || !operator.isOn('pve1'));
   if (
     fault === IS_OFF &&
     !operator.isOn('pve1') &&

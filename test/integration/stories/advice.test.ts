@@ -262,3 +262,12 @@ for (const isAdded of [false, true])
       await play(operator, 'expect no vmid 101');
     });
   });
+
+test('the advice leads to a failback although no run has seen the return of the node', () =>
+  atShell({}, async (operator) => {
+    await play(operator, 'run check', 'kill pve1', 'wait 3m');
+    await operator.run('proxwarden failover --node pve1');
+    await play(operator, 'revive pve1', 'wait 3m');
+    await operator.follow(await operator.run('proxwarden failback web'), () => false);
+    assert.equal(operator.placeOf('web'), 'pve1/101');
+  }));

@@ -103,6 +103,7 @@ export class Operator {
       ...['pve1', 'pve2', 'pve3'].map(
         (node) => [new RegExp(`${node} powered off`), this.isOn(node) ? 'no' : 'yes'] as const,
       ),
+      [/Continue\?/, 'yes'],
       [/name/, named[0] ?? ''],
       [/\?/, 'yes'],
     ] as const;
@@ -182,6 +183,8 @@ export class Operator {
     let [result, count] = [first, 0];
     while (!isDone()) {
       const steps = advisedIn(result);
+      // `reconcile` only removes the obstacle.
+      if (steps.at(-1) === 'proxwarden reconcile' && result.code === 4) steps.push(result.command);
       if (steps.length === 0) return result;
       for (const step of steps) {
         const key = `${step} ${this.#situation()}`;
@@ -202,7 +205,9 @@ export class Operator {
 
   /** What a command must change for its repetition to be of use. */
   #situation(): string {
-    const guests = this.stage.labs.containers().map(({ vmid, node, state }) => [vmid, node, state]);
+    const guests = this.stage.labs
+      .containers()
+      .map(({ vmid, node, state, onboot }) => [vmid, node, state, onboot]);
     const errors = Object.values(this.stage.state().containers).map(({ error }) => error !== null);
     const quorum = this.stage.labs.nodes().map(({ quorate }) => quorate);
     return JSON.stringify([guests, errors, quorum, this.unfinished().map(({ id }) => id)]);
@@ -221,7 +226,7 @@ function stageOf({ nodes: count = 3, isVm, isLarge, hasDb, web, jobs }: Layout):
   }));
   const world = WorldFile.parse({
     nodes,
-    throughputMiB: 400,
+    throughputMiB: 4000,
     storages: [
       { id: 'local', content: ['rootdir', 'images'], sizeMiB: 2e6 },
       { id: 'nas', type: 'nfs', server: '10.0.0.9', shared: true, content: ['backup'], sizeMiB: 4e6 },
