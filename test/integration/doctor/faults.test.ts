@@ -37,6 +37,11 @@ function assertNothingHidden({ diagnosis, facts }: Awaited<ReturnType<typeof run
     ...notVerified.map(({ text }) => text),
   ])
     assert.ok(report.includes(part.replaceAll(/\s+/g, ' ')), `"${part}" is not in: ${report}`);
+  // A fix stands with its finding, and with the first prediction that needs it.
+  for (const text of [briefReport, doctorReport].map((print) => print(diagnosis, Infinity, facts.at))) {
+    const fixes = text.match(/→ .*/g) ?? [];
+    for (const fix of fixes) assert.ok(fixes.filter((each) => each === fix).length <= 2, `${fix} is repeated: ${text}`);
+  }
 }
 
 test('doctor finds nothing and writes nothing in a healthy lab', async () => {

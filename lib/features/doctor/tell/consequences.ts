@@ -88,6 +88,15 @@ export function predictionRows(
   });
 }
 
+/** Omits each remedy that an earlier row already shows. */
+export function withRemediesOnce(rows: readonly PredictionRow[]): PredictionRow[] {
+  return rows.map((row, index) =>
+    rows.slice(0, index).some(({ remedy: earlier }) => earlier === row.remedy)
+      ? { ...row, remedy: null }
+      : row,
+  );
+}
+
 /** The consequence without the details that may differ within a row: the target node and the age of the backup. */
 function withoutDetails(consequence: Consequence): Consequence {
   const { action } = consequence;
@@ -247,7 +256,7 @@ export function predictionTable(rows: readonly PredictionRow[], columns: number)
   const rest = Math.max(columns - first - second - 4, 30);
   const lines = [line([header[0]], [header[1]], [header[2]], first, second)];
   let before = '';
-  for (const row of rows) {
+  for (const row of withRemediesOnce(rows)) {
     const event = row.event === before ? [''] : wrapText(row.event, first, '');
     before = row.event;
     const then = [

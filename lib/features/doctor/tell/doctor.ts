@@ -77,6 +77,15 @@ export function kindText(ones: readonly Subject[]): string {
   return ones.every(({ type }) => type === 'qemu') ? 'VM' : guestNoun(ones);
 }
 
+/** What the findings are about. If there are more than `maxNamed` subjects, they are only counted. */
+export function aboutText(group: readonly Subject[], maxNamed = Infinity): string {
+  const names = [...new Set(group.map(({ name }) => name))];
+  if (group[0]?.kind === 'runner') return 'ProxWarden host';
+  if (names[0] === group[0]?.kind) return names[0] ?? '';
+  const kind = `${kindText(group)}${names.length > 1 ? 's' : ''}`;
+  return names.length > maxNamed ? `${names.length} ${kind}` : `${kind} ${names.join(', ')}`;
+}
+
 /** The text about one kind of finding, with its fix. */
 export function findingBlock(group: readonly DoctorFinding[], columns: number): string {
   const [first] = group;
@@ -85,12 +94,7 @@ export function findingBlock(group: readonly DoctorFinding[], columns: number): 
   const same = new Set(group.map((finding) => finding.fix)).size === 1;
   const names = [...new Set(group.map((finding) => finding.name))];
   const many = names.length > 1;
-  const kind = `${kindText(group)}${many ? 's' : ''}`;
-  // Each subject is listed on a separate line below.
-  const words = names.length > MAX_NAMED ? [String(names.length), kind] : [kind, names.join(', ')];
-  const about =
-    first.kind === 'runner' ? 'ProxWarden host' : names[0] === first.kind ? first.kind : words.join(' ');
-  const lines = [`${LABEL[first.level].padEnd(5)} ${first.id}: ${about}${where}`];
+  const lines = [`${LABEL[first.level].padEnd(5)} ${first.id}: ${aboutText(group, MAX_NAMED)}${where}`];
   // If several findings have the same text, it is shown once.
   for (const alike of groupBy(group, ({ text, fix }) => JSON.stringify([text, same ? '' : fix])).values()) {
     const [finding = first] = alike;
