@@ -11,9 +11,12 @@ const [ANY_NAME, ANY_ENTRY] = ['NAME', 0];
 const MAX_PLACES = 3;
 
 /** `containers` is another name for `guests`. */
-const allPaths = once(() =>
-  pathsIn(z.toJSONSchema(InventoryFile, { io: 'input' }), []).filter(([first]) => first !== 'containers'),
-);
+const allPaths = once(() => keyPathsOf(InventoryFile).filter(([first]) => first !== 'containers'));
+
+/** The path of every key that the schema allows. */
+export function keyPathsOf(schema: z.ZodType): YamlPath[] {
+  return pathsIn(z.toJSONSchema(schema, { io: 'input' }), []);
+}
 
 function pathsIn(schema: z.core.JSONSchema._JSONSchema | undefined, base: YamlPath): YamlPath[] {
   if (typeof schema !== 'object') return [];
