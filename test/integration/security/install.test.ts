@@ -18,6 +18,7 @@ import {
 import { join, resolve } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
+import { versionedNodeWarning } from '../../../lib/features/setup/cli/install-plan.ts';
 import { assertReadAccess, ensureWriteAccess } from '../../../lib/features/setup/install/access.ts';
 import { withManagedHeader } from '../../../lib/features/setup/install/managed-files.ts';
 import { REPAIR_SCRIPT } from '../../../lib/features/setup/install/root-owned.ts';
@@ -182,6 +183,20 @@ test('spaces, % and $ in paths reach the command unchanged, and unsupported char
   assert.match(inHome[0]?.text ?? '', /^ProtectHome=read-only$/m);
   assert.match(serviceFiles('systemd', JOB)[0]?.text ?? '', /^ProtectHome=true$/m);
   assert.equal(pathHiddenByPrivateTmp('systemd', { ...JOB, state: '/tmp/s', writes: ['/tmp/s'] }), '/tmp/s');
+});
+
+test('install warns of a Node.js whose directory an update deletes', () => {
+  const lasting = ['/usr/bin/node', '/usr/local/bin/node', '/opt/node22/bin/node', '/snap/bin/node'];
+  const versioned = [
+    '/snap/node/10245/bin/node',
+    '/home/linuxbrew/.linuxbrew/Cellar/node@22/22.11.0_1/bin/node',
+    '/home/anna/.nvm/versions/node/v22.11.0/bin/node',
+    '/opt/node-v22.11.0-linux-x64/bin/node',
+  ];
+  assert.deepEqual(
+    [...lasting, ...versioned].filter((node) => versionedNodeWarning(node).length > 0),
+    versioned,
+  );
 });
 
 test('--print shows the units even if they cannot be installed, and gives the reason', async (t) => {
