@@ -88,7 +88,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
     ? null
     : await runDiagnosis({ inventory, stateDir: dir, cluster: args.cluster, only }, invocation);
   const operations = openOperations(dir, { clock: runtime.clock, ...runtime.runner });
-  const { cut, problems } = busyGuests({ operations, inventory });
+  const { running, problems } = busyGuests({ operations, inventory });
   const now = runtime.clock.now();
   const { days, older, problems: unread } = readDays(store.local, now);
   const { events, problems: untold } = recordedEvents(store.local);
@@ -104,7 +104,7 @@ export async function runReport(args: ReportArgs, invocation: Invocation): Promi
     drilled: drills.results,
     standbys: readStandbys(dir),
     operations: operations.list().operations,
-    cut,
+    running,
     interrupted: interruptions(operations),
     problems: [...problems, ...unread, ...untold, ...drills.problems],
     only,

@@ -41,7 +41,7 @@ export interface ReportInput {
   readonly standbys?: StandbyRecord | undefined;
   readonly operations: readonly Operation[];
   /** The operations that have not ended. */
-  readonly cut: readonly Operation[];
+  readonly running: readonly Operation[];
   /** By guest: what to show about one of those that no process continues. */
   readonly interrupted?: ReadonlyMap<string, string> | undefined;
   readonly problems: readonly string[];

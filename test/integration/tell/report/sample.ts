@@ -71,7 +71,7 @@ export async function sampleInput(): Promise<ReportInput> {
     ...daysUpTo(NAMES, now),
     events: eventsUpTo(now),
     operations: operationsUpTo(now),
-    cut: [],
+    running: [],
     problems: [],
     now,
   };
