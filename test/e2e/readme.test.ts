@@ -21,7 +21,10 @@ const RESULTS: Readonly<Record<string, RegExp>> = {
   'lab down\n': /the lab is down/,
 };
 
-test('the four uses of the README work in the lab', async (t) => {
+/** Prints the changed files, and the guests of the lab. */
+const SNAPSHOT = `git status --short; proxwarden lab status --json | grep -E '"(vmid|state)"' | head -n 999`;
+
+test('the four uses of the README work in the lab, and each block is safe to paste twice', async (t) => {
   const home = scratchFolder('readme');
   const cwd = join(home, 'clone');
   const variables = join(home, 'variables');
@@ -49,18 +52,29 @@ test('the four uses of the README work in the lab', async (t) => {
 
   const readme = readFileSync('README.md', 'utf8');
   const text = /^## Four uses$.*?^## /ms.exec(readme)?.[0] ?? '';
-  assert.equal(enter(/^mkdir .*\nln -s.*/m.exec(readme)?.[0] ?? 'false').code, 0);
   const outputs: (readonly [line: string, output: string])[] = [];
   for (const [, language, block = ''] of text.matchAll(/```(sh|js)\n(.*?)\n```/gs)) {
-    if (language === 'js') writeFileSync(join(cwd, /Save this as `(.*?)`/.exec(text)?.[1] ?? ''), block);
-    for (const line of language === 'sh' ? block.split('\n') : []) {
+    if (language === 'js') {
+      writeFileSync(join(cwd, /Save this as `(.*?)`/.exec(text)?.[1] ?? ''), block);
+      const lost = enter(`(cd ~ && unset PROXWARDEN_INVENTORY && proxwarden script ${cwd}/recover.mjs)`);
+      assert.match(lost.output, /inventory/, 'the script shows the error of its step');
+      continue;
+    }
+    const typed: string[] = [];
+    for (const line of block.split('\n')) {
       assert.ok(line.length <= 80, line);
       const plan = /--plan (\w+)/.exec(outputs.at(-1)?.[1] ?? '')?.[1] ?? '';
-      const { code, output } = enter(line.replace(' ID', ` ${plan}`).replace('lab up --background', lab));
+      typed.push(line.replace(' ID', ` ${plan}`).replace('lab up --background', lab));
+      const { code, output } = enter(typed.at(-1) ?? '');
       assert.equal(code, /--for|--against|--dry-run/.test(line) ? 3 : 0, `${line}: ${output}`);
       assert.doesNotMatch(output, /^\{"/m, line);
       outputs.push([`${line}\n`, output]);
     }
+    // A block that restarts the lab starts afresh anyway.
+    if (block.startsWith('proxwarden lab down')) continue;
+    const before = enter(SNAPSHOT).output;
+    for (const line of typed) enter(line.replace(/sleep \d+; /, ''));
+    assert.equal(enter(SNAPSHOT).output, before, `a second paste has changed something:\n${block}`);
   }
   for (const [part, result] of Object.entries(RESULTS))
     assert.match(outputs.find(([line]) => line.includes(part))?.[1] ?? '', result, part);

@@ -1,6 +1,6 @@
 /**
  * Determines whether a node has self-fenced: an armed watchdog resets it about a minute after it loses quorum. Pure.
- * docs/fencing.md, “Conditions for the watchdog proof”, has the list.
+ * docs/reference/fencing.md, “Conditions for the watchdog proof”, has the list.
  *
  * The HA manager's own verdict and the move of a sentinel are no evidence: both also occur for unarmed nodes.
  *

@@ -13,11 +13,11 @@ const NAMES: Readonly<Record<Combination[keyof Combination], string>> = {
   cluster: 'a node of the same cluster',
   separate: '[another cluster or stand-alone node](../two-nodes.md#stand-alone-nodes)',
   pair: 'the other node of an [automatic pair](../two-nodes.md#automatic-pair)',
-  mutual: 'the other node of a [mutual pair](../two-nodes.md#rules-of-a-mutual-pair)',
+  mutual: 'the other node of a [mutual pair](pairs.md#rules-of-a-mutual-pair)',
   lxc: 'container',
   qemu: 'VM',
   'new-vmid': '`new-vmid`',
-  'same-vmid': '[`same-vmid`](../maintenance.md#keep-the-vmid)',
+  'same-vmid': '[`same-vmid`](copies.md#keep-the-vmid)',
   backup: 'backup',
   standby: '[standby](../backups.md#standbys)',
 };

@@ -78,9 +78,22 @@ class Reader {
     stage.program = (start) => this.#start(start);
   }
 
-  /** The README starts in a clone, which `npm ci` builds. */
-  async enterClone(): Promise<void> {
-    await this.follow('sh', 'mkdir -p clone/dist && cd clone && install /dev/null dist/proxwarden.js');
+  /** Pastes a block again. As in a terminal, a line that fails does not stop the next. */
+  async pasteAgain(body: string): Promise<void> {
+    const before = this.#snapshot();
+    for (const line of body.trimEnd().split('\n')) {
+      const words = /^proxwarden (.*)/.exec(line)?.[1];
+      await (words === undefined ? this.#shell(`{ ${line}; } || true`) : this.#step(`run ${words}`));
+    }
+    assert.deepEqual(this.#snapshot(), before, `a second paste has changed something:\n${body}`);
+  }
+
+  #snapshot(): unknown {
+    const files = this.#shell(
+      "find ~ \\( -name .git -o -name state -o -name '*.tgz' \\) -prune -o -type f -exec cksum {} + | sort",
+    );
+    const guests = this.#stage.labs.containers().map(({ vmid, node, state }) => ({ vmid, node, state }));
+    return { files, guests };
   }
 
   untracked(): string {
@@ -171,7 +184,7 @@ class Reader {
 
   /** Keeps the working directory for the next line. */
   #shell(line: string, input = ''): string {
-    const script = `set -e\n${line.replace(/ ([A-Z]+_URL)/, ` ${this.#stage.folder}/$1`)}\n[ $? = 0 ]\npwd`;
+    const script = `set -e\n${line.replace(/ ([A-Z]+_URL)/g, ` ${this.#stage.folder}/$1`)}\n[ $? = 0 ]\npwd`;
     const options = { cwd: this.#cwd, env: this.#env, input, stdio: 'pipe', encoding: 'utf8' } as const;
     const output = execFileSync('bash', ['-c', script], options).trimEnd().split('\n');
     this.#cwd = output.pop() ?? '';
@@ -212,7 +225,7 @@ class Reader {
   }
 }
 
-test('the page leads from an empty repository to an automatic failover, and shows the real output', async () => {
+test('the page leads from an empty repository to an automatic failover, shows the real output, and is safe to paste twice', async () => {
   const page = readFileSync(FILE, 'utf8');
   const stage = new Stage(WORLD, { inventory: '' });
   const wanted = await playOn(stage, async (step) => {
@@ -222,6 +235,7 @@ test('the page leads from an empty repository to an automatic failover, and show
       PART,
     )) {
       const content = await reader.follow(language ?? comment ?? '', code + note);
+      if (language === 'sh') await reader.pasteAgain(code);
       text +=
         page.slice(last, index) + (language === undefined ? whole : `\`\`\`${language}\n${content}\`\`\``);
       last = index + whole.length;
@@ -237,14 +251,13 @@ test("the README's first example moves a failed service, and nothing but the inv
   const stage = new Stage(WORLD, { inventory: '' });
   await playOn(stage, async (step) => {
     const reader = new Reader(stage, step);
-    await reader.enterClone();
-    const [start = ''] = readme.split('## When a node fails');
-    for (const [, language = '', code = ''] of start.matchAll(PART)) {
-      // The sentence before the inventory has the reader save the token.
-      if (language === 'yaml')
-        await reader.follow('token', /Write the token into `(.*?)`/.exec(start)?.[1] ?? '');
-      await reader.follow(language, code);
-    }
+    const setup = [...(readFileSync(FILE, 'utf8').split('## 4. ')[0] ?? '').matchAll(PART)];
+    for (const [, language, code = '', comment, note = ''] of setup)
+      await reader.follow(language ?? comment ?? '', code + note);
+    // Proxmox VE shows a token only once, so it must survive a later paste.
+    await reader.pasteAgain(setup.flatMap(([, language, code]) => (language === 'sh' ? code : [])).join(''));
+    const [, example = ''] = readme.split(/^## /m);
+    for (const [, language = '', code = ''] of example.matchAll(PART)) await reader.follow(language, code);
     await reader.follow('lab', '[cron 1, break dns on pve1]');
     const failedAt = stage.clock.now();
     await reader.follow(
