@@ -11,7 +11,7 @@ import type { Release } from './programs.ts';
 import type { Stage } from './stage.ts';
 
 /** Update it after each release. */
-export const PREVIOUS = { version: '0.7.0', commit: '3631c9cfd' } as const;
+export const PREVIOUS = { version: '0.8.0', commit: 'ed9cf3f73' } as const;
 
 const Exports = z.object({
   main: z.custom<Release['main']>((value) => typeof value === 'function'),
