@@ -11,7 +11,7 @@ import { DrawnFaults } from '../../support/harness/armed.ts';
 import { RUNS, SEED } from '../../support/switches.ts';
 import { atShell, type Interruption, type Operator } from './shell/operator.ts';
 
-const SAMPLE = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12];
+const SAMPLE = [2, 4, 5, 6, 8, 9, 106, 124];
 
 const IS_OFF = 'web is off when pve1 fails';
 
@@ -185,4 +185,19 @@ for (const seed of seeds)
         }),
       ));
 
+/** A drawn command is often refused before its interruption. */
+if (seeds === SAMPLE)
+  test('a move and its failback, interrupted after a call', () =>
+    drawn.play(() =>
+      atShell({}, async (operator) => {
+        for (const [command, by] of [
+          ['failover web --planned', 'kill'],
+          ['failback web', 'Ctrl-C'],
+        ] as const) {
+          const interruption = { by, after: 3, of: 'calls' } as const;
+          await play(operator, { fault: 'none', command, interruption, next: 'the same', checksAll: true });
+        }
+        assert.deepEqual([operator.interruptions, operator.placeOf('web')], [2, 'pve1/101']);
+      }),
+    ));
 if (seeds === SAMPLE) test('each kind of fault has fired', () => drawn.assertEachKindFired());

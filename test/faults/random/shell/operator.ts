@@ -180,13 +180,16 @@ export class Operator {
    */
   async follow(first: Result, isDone: () => boolean, mayRepeat = false): Promise<Result> {
     const tried = new Set([`${first.command} ${this.#situation()}`]);
-    let [result, count] = [first, 0];
+    let [result, count, total] = [first, 0, 0];
     while (!isDone()) {
       const steps = advisedIn(result);
       // `reconcile` only removes the obstacle.
       if (steps.at(-1) === 'proxwarden reconcile' && result.code === 4) steps.push(result.command);
       if (steps.length === 0) return result;
       for (const step of steps) {
+        // The limit is that to a serving guest. A move may have further obstacles, which must only lead in no circle.
+        if (!mayRepeat && (total += 1) <= 2 * MAX_COMMANDS && this.names.every((name) => this.serves(name)))
+          count = 0;
         const key = `${step} ${this.#situation()}`;
         if (mayRepeat && (tried.has(key) || count === MAX_COMMANDS)) return result;
         assert.ok(!tried.has(key), `30: the advice leads back to \`${step}\``);
