@@ -35,9 +35,11 @@ export function wayBackAdvice(
   // The copy of a guest that was moved while it was stopped has had no chance to work.
   if (verdict.kind === 'stopped-by-hand' && record?.error == null) return null;
   if (!hasNeverWorked(record, current, observation.at)) return null;
-  // The attempts on other targets have not worked either.
+  // The attempts on other targets have not worked either. A copy that was adopted or reinstated is no attempt.
   const [original] = superseded
-    .filter(({ epoch, since }) => epoch === 0 || since <= (record?.lastHealthyAt ?? 0))
+    .filter(
+      ({ epoch, since, was }) => epoch === 0 || was !== undefined || since <= (record?.lastHealthyAt ?? 0),
+    )
     .toSorted((a, b) => b.epoch - a.epoch);
   const statusOf = (copy: Copy): string | undefined => {
     const view = observation.clusters[copy.cluster];
