@@ -15,6 +15,7 @@ import { taskName, type StepRecord, type TaskRecord, dataOf } from '../../model/
 import { stepLabel } from '../../model/step-names.ts';
 import { TASK_LIMIT_MS } from '../../model/task-limit.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { isAlreadyExists } from '../../pve/http/failure.ts';
 import type { TaskListEntry } from '../../pve/replies/guest.ts';
 import { NO_PROGRESS, readProgress } from '../../pve/replies/progress.ts';
 import { freezeAfter, type Freeze } from '../../pve/replies/task-log.ts';
@@ -86,9 +87,10 @@ async function runTaskOnce(
 ): Promise<void> {
   const { op, operations } = context;
   let checkedAt: number | undefined;
-  return retryWhileConfigLocked(context, request, async () => {
+  let refused: TaskRecord | null = null;
+  const run = async (): Promise<void> => {
     // The refused task has done nothing, so it must not be waited for again.
-    if (checkedAt !== undefined) record.task = null;
+    if (checkedAt !== undefined) [refused, record.task] = [record.task ?? refused, null];
     const interrupted = record.task;
     record.task =
       (await adoptTask(context, record, { cluster: request.cluster })) ??
@@ -97,7 +99,19 @@ async function runTaskOnce(
     await recordOwnStop(context, record.task);
     checkedAt ??= record.task.requestedAt;
     return awaitTask(context, record, { ...request, askedAt: checkedAt });
-  });
+  };
+  try {
+    await retryWhileConfigLocked(context, request, run);
+  } catch (error) {
+    if (refused === null || !isAlreadyExists(error)) throw error;
+    // The request of the refused restore has created a config. Only its task proves that this is our own leftover.
+    record.task = refused;
+    operations.save(op);
+    throw new PveError(`the restore on ${request.node} failed because the config of its guest was locked`, {
+      outcome: 'refused',
+      cause: error,
+    });
+  }
 }
 
 /** Finds the task of an interrupted step, even if the journal has no UPID; null if there is none. Throws PveError. */
