@@ -35,6 +35,8 @@ for (const row of rows)
       await home.minutes(isFenced() ? 15 : 0, hasRecovered);
       assert.ok(hasRecovered(), `web has not recovered: ${home.stage.mails.at(-1)?.text}`);
       assert.equal(home.hasLostData, row.outage === 'node');
+      // The guest may have recovered before the end of the trouble, which is armed too.
+      await home.step('wait 3m');
       if (row.outage === 'node') return;
       const stopped = `web was stopped for ${home.stoppedMinutes.toFixed(1)} min`;
       t.diagnostic(stopped);
