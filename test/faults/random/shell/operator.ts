@@ -45,8 +45,9 @@ const REPEAT = 'repeat';
 export function advisedIn({ output, command }: Result): string[] {
   const failure = output.lastIndexOf('proxwarden: ');
   const steps = /(?<=`)(?:proxwarden|pct|qm|pvecm|pvesh) [^`]+(?=`)|repeat(?= (?:your|this|the) command)/g;
-  // A move that has succeeded mentions commands for later.
-  const text = failure === -1 ? (command.startsWith('proxwarden fail') ? '' : output) : output.slice(failure);
+  // A move or cleanup that has succeeded mentions commands for later.
+  const text =
+    failure === -1 ? (/^proxwarden (fail|cleanup)/.test(command) ? '' : output) : output.slice(failure);
   const alternatives = text.split(/\n|[,;] or |\. (?:If|Otherwise)\b/).map((part) => part.match(steps) ?? []);
   const first = alternatives.find((found) => found.some((step) => step !== 'proxwarden install')) ?? [];
   return first.flatMap((step) => (step === REPEAT ? command : step === 'proxwarden install' ? [] : step));
