@@ -1,14 +1,17 @@
 /** The way back to the copy that a failover has replaced, if the new one has never worked. Pure. */
 
 import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
-import { listedAt } from '../../model/cluster/guest-lookup.ts';
+import { detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Situation } from '../../model/situation.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { DAY_MS, formatMoment } from '../../util/units.ts';
 import { adoptCommand } from '../copies/identity.ts';
+import { instanceNoteOf } from '../copies/peer-claim.ts';
 import type { Assessment } from '../decision-input.ts';
+import { inactiveDiskStorage } from '../health/dead-disk.ts';
+import { startError } from '../in-place/in-place.ts';
 
 /**
  * Whether a failover's copy has not passed its checks since it was created. A state that has never seen the guest
@@ -47,6 +50,14 @@ export function wayBackAdvice(
   };
   if (original === undefined || altered.includes(original) || statusOf(original) !== 'stopped') return null;
   if (statusOf(current) === undefined) return null;
+  // An original that cannot run is no way back.
+  if (
+    (inactiveDiskStorage(observation, original) ?? startError(detailOfCopy(observation, original))) !== null
+  )
+    return null;
+  // In a mutual pair, the other instance has yet to finish that failover.
+  if ([current, original].some((copy) => instanceNoteOf(observation, copy)?.operation === current.operation))
+    return null;
   const steps = [
     ...(statusOf(current) === 'stopped' ? [] : [`\`${guestCommand(current, 'stop')}\` on ${current.node}`]),
     adoptCommand(guest, original),

@@ -56,6 +56,15 @@ for (const layout of ['a container', 'a VM', 'the default restart', 'all nodes',
     layout,
   );
 
+story('no advice returns to an original whose disk is dead', async (home) => {
+  await home.step('break web on pve2');
+  await announced(home);
+  await home.minutes(14, () => home.record?.error != null);
+  await home.minutes(2);
+  await home.step('expect running web on pve2', 'expect 0 mails of /proxwarden adopt/', 'run status');
+  await home.step('expect not said /proxwarden adopt/', 'expect said /proxwarden ack web/');
+});
+
 story('the failback archives the newer data of the original', async (home) => {
   await announced(home);
   await fallsBackAfterFiveMinutes(home);
