@@ -3,6 +3,7 @@
 import { poweredOffTime } from '../../decide/nodes/switched-off.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision } from '../../model/decision.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
@@ -36,6 +37,8 @@ export interface Progress {
   readonly now: number;
   /** By guest: the last decision of this process. */
   readonly decisions?: ReadonlyMap<string, Decision>;
+  /** Absent: the inventory could not be loaded. */
+  readonly guests?: Inventory['guests'];
 }
 
 /** How late a message is about `own`, which are some of `all` its notices; 0: it has only waited for the rest of its event. */

@@ -16,15 +16,20 @@ import type { Notice } from './notices.ts';
 const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'unverified', 'moved', 'failed-back']);
 
 export function withOutlook(notice: Notice, progress: Progress): Notice {
-  return withSkippedGuests(withRecovery(notice, progress), progress.state);
+  return withSkippedGuests(withRecovery(notice, progress), progress);
 }
 
 /** The news of a recovery names the guests that stay on the failed node, because they were stopped before. */
-function withSkippedGuests(notice: Notice, { containers, silent }: Progress['state']): Notice {
+function withSkippedGuests(notice: Notice, { state: { containers, silent }, guests }: Progress): Notice {
   const { kind = '', name: node } = notice.about ?? {};
   if (!ARRIVED.has(kind) || node === undefined) return notice;
   const names = Object.entries(containers).flatMap(([name, { current, stoppedByHand }]) =>
-    stoppedByHand !== null && current?.node === node && nodeKey(current) in silent ? name : [],
+    stoppedByHand !== null &&
+    guests?.[name]?.mode === 'protect' &&
+    current?.node === node &&
+    nodeKey(current) in silent
+      ? name
+      : [],
   );
   if (names.length === 0) return notice;
   const were = names.length === 1 ? 'was' : 'were';

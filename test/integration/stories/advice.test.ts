@@ -1,6 +1,8 @@
 /** Invariant 30 and the advice after a move, for an operator who runs single steps. */
 
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { advisedIn, atShell, type Operator } from '../../faults/random/shell/operator.ts';
 
@@ -186,6 +188,15 @@ test('a guest that was stopped before its node failed is named with its command'
     );
     await operator.run('proxwarden failover web');
     assert.ok(operator.serves('web'));
+  }));
+
+test('no failover is advised for a stopped guest that is only observed', () =>
+  atShell({ hasDb: true }, async (operator) => {
+    const file = join(operator.stage.folder, 'inventory', 'home.yaml');
+    writeFileSync(file, readFileSync(file, 'utf8').replace('vmid: 101', '$&, mode: observe'));
+    await play(operator, 'cron', 'stop 101 by hand', 'cron', 'kill pve1', 'cron 4');
+    assert.equal((await operator.run('proxwarden failover --node pve1')).code, 0);
+    await play(operator, 'cron 3', 'wait 25h', 'cron 2', 'expect 0 mails of /proxwarden failover web/');
   }));
 
 test('the jobs treat a copy like its original', () =>
