@@ -22,7 +22,7 @@ const RESULTS: Readonly<Record<string, RegExp>> = {
 };
 
 /** Prints the changed files, and the guests of the lab. */
-const SNAPSHOT = `git status --short; proxwarden lab status --json | grep -E '"(vmid|state)"' | head -n 999`;
+const SNAPSHOT = `git status --short; proxwarden lab status --json | grep -B 4 '"state"' | grep -E 'vmid|state'`;
 
 test('the four uses of the README work in the lab, and each block is safe to paste twice', async (t) => {
   const home = scratchFolder('readme');
