@@ -13,7 +13,7 @@ import { UsageError } from '../arguments/usage-errors.ts';
 import { requesterOf, type RequesterArgs } from '../changes/user-name.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../locate/directories.ts';
-import type { ConfirmArgs } from '../move/confirm-off.ts';
+import type { ConfirmArgs } from './confirm-off.ts';
 import { brokenInventoryText } from '../open/open-inventory.ts';
 import { withSession, type Session } from '../session.ts';
 import { printWarnings, printResult } from '../terminal/print.ts';
