@@ -5,6 +5,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { plain } from '../support/harness/programs.ts';
+import { needNotFire } from '../support/harness/armed.ts';
 import { Stage } from '../support/harness/stage.ts';
 import { PLUGS } from '../support/harness/staged-lab.ts';
 import { WorldFile } from '../support/harness/world.ts';
@@ -98,6 +99,7 @@ export function genuineStage(setup: Setup): Stage {
     when: 'before',
     spring: () => SLOWER_START_MS,
   });
+  needNotFire(/status..start/, 'this delay is a property of the nodes, not a fault');
   const serve = lab.serve.bind(lab);
   lab.serve = async (to, ...request) => {
     if (to === PLUGS) await clock.sleep(PLUG_MS);

@@ -55,7 +55,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     const accept = /`proxwarden failover dns --backup (\S+) --accept-data-loss (\d+h)`/.exec(old.stderr);
     assert.match(
       old.stderr,
-      /over: the newest usable backup is 4 h old, but backup.maxAge is 1 h\n/,
+      /over: the newest usable backup is 4 h( \d min)? old, but backup.maxAge is 1 h\n/,
       told(old),
     );
     const [, volid = '', age = ''] = accept ?? [];

@@ -6,6 +6,7 @@
  */
 
 import * as fc from 'fast-check';
+import { DISTURBED_COMMANDS } from '../random/acts.ts';
 import { testRandomStories } from '../random/stories.ts';
 import { NAMES, NODES } from '../random/worlds.ts';
 
@@ -65,6 +66,7 @@ testRandomStories({
   steps,
   fixed: { seeds: [1], runs: 2 },
   soakRuns: 200,
+  written: DISTURBED_COMMANDS,
   words: 'fuzz/whole-run',
   told: (all) =>
     `fuzzed whole runs: ${all.garbled} garbled answers in ${all.runs} stories of ${all.steps} steps, ${all.operations} operations (${all.failovers} failovers done)`,

@@ -181,6 +181,18 @@ const homecoming = fc
     'cron 3',
   ]);
 
+/** Commands that are disturbed or killed. A drawn fault fires only if the right command happens to follow it. */
+export const DISTURBED_COMMANDS = [
+  '1 times /POST .*vzdump/ answers lost',
+  '1 times /GET .*tasks/ waits 8s',
+  `run backup ${NAMES[0]}`,
+  'doom 1 calls',
+  `run backup ${NAMES[0]}`,
+  'cron',
+  'doom 9 writes',
+  `run failover ${NAMES[0]} --planned`,
+];
+
 const steps = fc.array(
   fc.oneof(
     { weight: 6, arbitrary: command() },

@@ -9,6 +9,7 @@ import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { sum } from '../../../lib/util/lists.ts';
+import { DrawnFaults } from '../../support/harness/armed.ts';
 import { RUNS, SEED, SHOW } from '../../support/switches.ts';
 import { Home } from './homes/home.ts';
 import { drawLayout, titleOf } from './homes/layout.ts';
@@ -19,6 +20,7 @@ const seeds =
   SEED?.split(',').map(Number) ??
   (RUNS === undefined ? SAMPLE : Array.from({ length: Number(RUNS) }, () => randomInt(2 ** 31)));
 const results: Result[] = [];
+const drawn = new DrawnFaults();
 
 function summaryOf(some: readonly Result[]): string {
   const total = (key: 'protected' | 'fitting' | 'guests'): number => sum(some.map((result) => result[key]));
@@ -29,7 +31,7 @@ for (const seed of seeds) {
   const layout = drawLayout(seed);
   test(`SEED=${seed}: ${titleOf(layout)}`, async (t) => {
     const home = await Home.build(t, layout);
-    const result = await live(home).finally(() => {
+    const result = await drawn.play(() => live(home)).finally(() => {
       for (const { at, text } of SHOW ? home.messages : []) console.log(new Date(at).toISOString(), text);
     });
     results.push(result);
@@ -37,6 +39,8 @@ for (const seed of seeds) {
     assert.deepEqual(result.faults, []);
   });
 }
+
+test('each kind of fault fires in some home', { skip: seeds !== SAMPLE }, () => drawn.assertEachKindFired());
 
 // Refusing every guest would break no invariant. A single home may have bad luck.
 test('60% of the guests that would fit are protected', { skip: SEED !== undefined }, (t) => {

@@ -13,6 +13,11 @@ testRandomStories({
   worlds: mutualWorld,
   steps: mutualSteps,
   fixed: { seeds: [1, 2], runs: SOAK ? 150 : 1 },
+  written: [
+    '1 times /GET .*status.current/ waits 2s',
+    'doom 9 writes',
+    'on pve1: run failover web --planned --yes',
+  ],
   words: 'random/mutual',
   told: (all) =>
     `random stories in a mutual pair: ${all.runs} runs, ${all.faults} faults, ${all.failovers} failovers done, ${all.held} guests that needed the command of their alert`,

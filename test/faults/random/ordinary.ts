@@ -107,7 +107,10 @@ const TROUBLES: Readonly<Record<string, fc.Arbitrary<string[]>>> = {
   'answers of the API are lost': seconds(3, 40).map((times) => [`${times} times /GET/ answers nothing`]),
   'the NAS sleeps, or is slow': fc
     .tuple(seconds(3, 40), seconds(5, 40))
-    .map(([times, wait]) => [`${times} times /storage.nas/ waits ${wait}s`]),
+    .map(([times, wait]) => [
+      `${times} times /storage.nas/ waits ${wait}s`,
+      '/storage.nas/ need not fire: only a decision lists the backups',
+    ]),
   'the NAS is full, or away': fc
     .tuple(begins, seconds(10, 240), fc.constantFrom(['fill nas', 'drain nas'], ['unmount nas', 'mount nas']))
     .map(([at, lasts, [begin = '', end = '']]) => spell(at, lasts, begin, end)),

@@ -7,7 +7,7 @@ import * as fc from 'fast-check';
 import { parseDocument } from 'yaml';
 import { OWNER_ACTIONS } from '../../support/harness/owner.ts';
 import { WorldFile } from '../../support/harness/world.ts';
-import { CALLS, randomSteps } from './acts.ts';
+import { CALLS, DISTURBED_COMMANDS, randomSteps } from './acts.ts';
 import { testRandomStories } from './stories.ts';
 import { NAMES, randomWorld, type RandomWorld } from './worlds.ts';
 
@@ -110,6 +110,7 @@ testRandomStories({
     { seed: 660_001, path: '5' },
     { seed: 1_584_620_070, path: '41' },
   ],
+  written: DISTURBED_COMMANDS,
   words: 'random/owner',
   told: (all) =>
     `stories with the owner: ${all.runs} runs, ${all.steps} steps, ${all.operations} operations (${all.failovers} failovers done), ${all.held} guests recovered by an advised command, ${all.home} back on their vmids`,

@@ -3,7 +3,7 @@
  * `RUNS=100 npm test -- random/pair` plays that many new ones.
  */
 
-import { randomSteps } from './acts.ts';
+import { DISTURBED_COMMANDS, randomSteps } from './acts.ts';
 import { pairWorld } from './standalone-worlds.ts';
 import { testRandomStories } from './stories.ts';
 
@@ -17,6 +17,7 @@ testRandomStories({
       .map((step) => step.replace(/\brevive /, 'press the button of ')),
   ),
   fixed: { seeds: [1, 2], runs: 2 },
+  written: DISTURBED_COMMANDS,
   words: 'random/pair',
   told: (all) =>
     `random stories in a pair: ${all.runs} runs, ${all.faults} faults, ${all.failovers} failovers done`,

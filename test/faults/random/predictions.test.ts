@@ -8,6 +8,7 @@ import { randomInt } from 'node:crypto';
 import { describe, test } from 'node:test';
 import * as fc from 'fast-check';
 import { count } from '../../support/contract/count.ts';
+import { DrawnFaults } from '../../support/harness/armed.ts';
 import { RUNS, SEED, SOAK } from '../../support/switches.ts';
 import { predictionWorld } from './prediction-worlds.ts';
 import { checkPredictions, type Prediction } from './predictions.ts';
@@ -21,13 +22,14 @@ const seeds = chosen ?? Array.from({ length: Number(runs ?? FIXED_RUNS) }, (_, i
 
 describe('every prediction of audit comes true', () => {
   const confirmed: Prediction[] = [];
+  const drawn = new DrawnFaults();
   for (const seed of seeds)
     test(`seed ${seed}`, async () => {
       const [setup] = fc.sample(predictionWorld, { seed, numRuns: 1 });
       assert.ok(setup !== undefined);
       try {
         for (const node of new Set(setup.homes.values()))
-          confirmed.push(...(await checkPredictions(setup, node)));
+          confirmed.push(...(await drawn.play(() => checkPredictions(setup, node))));
       } catch (error) {
         const lines = [
           error instanceof Error ? error.message : String(error),
@@ -39,13 +41,18 @@ describe('every prediction of audit comes true', () => {
       }
     });
 
-  test('the set-ups cover all three outcomes', { skip: seeds.length < FIXED_RUNS }, (t) => {
-    for (const outcome of ['automatic', 'by-hand', 'stays-down']) {
-      const { length } = confirmed.filter((prediction) => prediction.outcome === outcome);
-      count(t, `${length} predictions "${outcome}" came true in ${seeds.length} random set-ups`);
-      assert.ok(length > 0, `no prediction was "${outcome}"`);
-    }
-  });
+  test(
+    'the set-ups cover all three outcomes, and their faults fire',
+    { skip: seeds.length < FIXED_RUNS },
+    (t) => {
+      drawn.assertEachKindFired();
+      for (const outcome of ['automatic', 'by-hand', 'stays-down']) {
+        const { length } = confirmed.filter((prediction) => prediction.outcome === outcome);
+        count(t, `${length} predictions "${outcome}" came true in ${seeds.length} random set-ups`);
+        assert.ok(length > 0, `no prediction was "${outcome}"`);
+      }
+    },
+  );
 });
 
 const KINDS: Readonly<Record<string, RegExp>> = {

@@ -5,7 +5,7 @@
  * The stories are always the same; `RUNS=1000 npm test -- random/random` plays that many new ones.
  */
 
-import { randomSteps } from './acts.ts';
+import { DISTURBED_COMMANDS, randomSteps } from './acts.ts';
 import { testRandomStories } from './stories.ts';
 import { randomWorldWithJob } from './worlds.ts';
 
@@ -15,6 +15,7 @@ testRandomStories({
   steps: randomSteps,
   fixed: { seeds: [1, 2], runs: 2 },
   soakRuns: 1000,
+  written: DISTURBED_COMMANDS,
   words: 'random/random',
   told: (all) =>
     `random stories: ${all.runs} runs, ${all.steps} steps, ${all.faults} faults and operator actions, ${all.operations} operations (${all.failovers} failovers done, ${all.standbys} of them by a standby), ${all.held} guests recovered by an advised command`,

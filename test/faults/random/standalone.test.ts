@@ -3,7 +3,7 @@
  * `RUNS=100 npm test -- random/standalone` plays that many new ones.
  */
 
-import { randomSteps } from './acts.ts';
+import { DISTURBED_COMMANDS, randomSteps } from './acts.ts';
 import { standaloneWorld } from './standalone-worlds.ts';
 import { testRandomStories } from './stories.ts';
 
@@ -13,6 +13,7 @@ testRandomStories({
   // Proxmox VE migrates only within a cluster.
   steps: randomSteps.map((steps) => steps.filter((step) => !step.includes('migration of'))),
   fixed: { seeds: [1, 2], runs: 2 },
+  written: DISTURBED_COMMANDS,
   words: 'random/standalone',
   told: (all) =>
     `random stories on stand-alone nodes: ${all.runs} runs, ${all.faults} faults, ${all.failovers} failovers done, ${all.standbys} of them by a standby`,

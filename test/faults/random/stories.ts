@@ -51,6 +51,8 @@ export interface Stories {
   readonly steps: fc.Arbitrary<string[]>;
   /** The stories of every run, which are always the same: `runs` for each of the seeds. */
   readonly fixed: { readonly seeds: readonly number[]; readonly runs: number };
+  /** One more story of every run, with the kinds of faults that fire in none of the fixed ones. */
+  readonly written?: readonly string[];
   /** Stories that have found a fault, by the seed and path that replay them. */
   readonly regressions?: readonly Omit<Task, 'runs'>[];
   /** How many new stories SOAK=1 plays instead of the fixed ones. */
@@ -64,6 +66,10 @@ function storyOf(world: RandomWorld, steps: readonly string[]): string[] {
   return steps.map((step) => fitted(step, world));
 }
 
+function playIn(world: RandomWorld, steps: readonly string[]): Promise<Told> {
+  return (world.mutual === undefined ? playRandom : playMutual)(world, storyOf(world, steps));
+}
+
 async function playAll(
   stories: Stories,
   { seed, runs, path }: Task,
@@ -74,8 +80,7 @@ async function playAll(
     fc.asyncProperty(
       fc.record({ world: stories.worlds ?? randomWorld, steps: stories.steps }),
       async ({ world, steps }) => {
-        const play = world.mutual === undefined ? playRandom : playMutual;
-        const told = { ...(await drawn.play(() => play(world, storyOf(world, steps)))), runs: 1 };
+        const told = { ...(await drawn.play(() => playIn(world, steps))), runs: 1 };
         for (const key of KEYS) sums[key] += told[key];
       },
     ),
@@ -122,8 +127,13 @@ export function testRandomStories(stories: Stories): void {
   test(stories.title, async (t) => {
     const [sums, drawn] = [{ ...NONE }, new DrawnFaults()];
     const failures = await failuresOf(tasks(stories), (task) => playAll(stories, task, sums, drawn));
+    const isSample = SEED === undefined && RUNS === undefined;
+    if (isSample && stories.written !== undefined) {
+      const [world = assert.fail()] = fc.sample(stories.worlds ?? randomWorld, { seed: 1, numRuns: 1 });
+      await drawn.play(() => playIn(world, stories.written ?? []));
+    }
     count(t, `${stories.told(sums)}, violations: ${failures.length}`);
     assert.equal(failures.length, 0, failures.join('\n\n'));
-    if (SEED === undefined && RUNS === undefined) drawn.assertEachKindFired();
+    if (isSample) drawn.assertEachKindFired();
   });
 }

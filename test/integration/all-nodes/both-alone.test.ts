@@ -65,7 +65,8 @@ for (const first of ROLES)
         test(name, async (t) => {
           const play = await clusterOf(t, 2);
           // A backup of the copy would keep the other node from failing over too.
-          if (second === 'fails over') await play('always /POST .nodes.pve1.vzdump/ answers 500 refused');
+          if (first === 'fails over' && second === 'fails over')
+            await play('always /POST .nodes.pve1.vzdump/ answers 500 refused');
           await play('kill pve2', ...period('pve1', first, 'db'), 'kill pve1', 'no faults', 'revive pve2');
           await play(...period('pve2', second, 'web'), ...steps, 4);
           // An original that has served for long is left to the operator.

@@ -39,12 +39,12 @@ notify: { to: [webhook: file:secret, ntfy: env:TOPIC] }
   const edit = (name: string, text: string): string =>
     name === 'home.yaml' ? withMembers(text, cluster, LOCAL) : text;
   assert.throws(() => sharedConfigOf(inventory, {}, edit), /TOPIC.* not set/);
-  const config = sharedConfigOf(inventory, { TOPIC: 'variable' }, edit);
+  const config = sharedConfigOf(inventory, { TOPIC: 'from-a-variable' }, edit);
   for (const [path, text] of config) writeFileSync(join(shared, basename(path)), text);
 
   const moved = loadInventory(shared);
   const contents = secretLocations(moved).files.map((path) => config.get(path)?.trim());
-  assert.deepEqual(new Set(contents), new Set(['token', 'authority', 'relative', 'variable']));
+  assert.deepEqual(new Set(contents), new Set(['token', 'authority', 'relative', 'from-a-variable']));
   assert.equal(config.size, 6);
   const home = moved.clusters['home'] ?? assert.fail();
   assert.deepEqual(

@@ -8,6 +8,7 @@ import { LOCAL, LVM, NAS } from './init-node-stage.ts';
 const NO_SHELL = 'always /SHELL read-space/ answers nothing';
 /** As while any storage of the node hangs. */
 const SLOW_API = '999 times /GET .nodes.*storage[? ]/ waits 7s';
+const BY_SHELL = '/storage/ need not fire: the root shell reads the free space';
 
 async function homeOf(t: TestContext, used = 1) {
   const home = await archiveHome(t, {
@@ -166,11 +167,11 @@ for (const [when, ...faults] of [
   ['its node loses quorum', 'after /POST .*vzdump/: in 5s: kill pve2'],
   [
     'the free space cannot be read',
-    'after /POST .*vzdump/: always /GET .*proxwarden-pve1.status/ answers 500 timeout',
+    'after /POST .*vzdump/: always /GET .nodes.*storage[? ]/ answers 500 timeout',
     `after /POST .*vzdump/: ${NO_SHELL}`,
   ],
   ['only the API reports the free space', `after /POST .*vzdump/: ${NO_SHELL}`],
-  ['the API is slow', SLOW_API],
+  ['the API is slow', SLOW_API, BY_SHELL],
   ['the first request to stop it fails', '1 times /DELETE .*tasks/ answers 500 timeout'],
 ] as const)
   test(`an oversized backup leaves the reserve if ${when}`, async (t) => {
@@ -185,7 +186,7 @@ for (const [when, ...faults] of [
 
 for (const [when, ...faults] of [
   ['the API is slow', SLOW_API],
-  ['the API fails', 'always /GET .*pve1.storage[? ]/ answers 500 timeout'],
+  ['the API fails', 'always /GET .*pve1.storage[? ]/ answers 500 timeout', BY_SHELL],
   [
     'the API is slow, and the shell fails once',
     SLOW_API,

@@ -83,7 +83,7 @@ class Reader {
     const before = this.#snapshot();
     for (const line of body.trimEnd().split('\n')) {
       const words = /^proxwarden (.*)/.exec(line)?.[1];
-      await (words === undefined ? this.#shell(`{ ${line}; } || true`) : this.#step(`run ${words}`));
+      await (words === undefined ? this.#shell(`{ ${line}\n} || true`) : this.#step(`run ${words}`));
     }
     assert.deepEqual(this.#snapshot(), before, `a second paste has changed something:\n${body}`);
   }

@@ -86,7 +86,8 @@ describe('create', () => {
     runner(dir, here, 'alive').create(draftOperation(ID, 'dns'));
     assert.throws(() => runner(dir, other, 'dead').create(draftOperation(ID2, 'dns')), {
       name: 'BlockedError',
-      message: /--resume op-20260101T000000-000001/,
+      message: /op-20260101T000000-000001 of dns was interrupted/,
+      hint: /--resume op-20260101T000000-000001/,
     });
   });
 

@@ -104,6 +104,7 @@ for (const content of [
       'cron',
       'kill pve1',
       'status of media takes 10.2s',
+      '/share is slow/ need not fire: the pool is watched without reading the other storages',
       'cron 4',
       'expect 1 calls of /POST .nodes.pve2.qemu /',
       'expect running home on pve3',

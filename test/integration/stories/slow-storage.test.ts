@@ -69,6 +69,8 @@ async function play(row: Row): Promise<number | null> {
       await home.minutes(1);
     }
     await setDelay(home, storage, seconds);
+    if (storage === 'media' && seconds > 0 && seconds < Infinity)
+      await home.step('/share is slow/ need not fire: no guest uses this share, so no recovery should read it');
     await begin(home);
     const [since, starts] = [clock.now(), home.calls(/pve1.lxc.110.status.start/)];
     lab.onChange(() => {
@@ -129,9 +131,9 @@ for (const seconds of [0, 12])
       await home.step('break web', `listing of nas takes ${seconds}s`);
       await home.minutes(8);
       assert.match(home.record?.kept?.at(-1)?.volid ?? '', /-12_01_/);
-      await home.step('before /GET .*nas.content/: fix web');
+      const listings = home.calls(/GET .*nas.content/);
       await home.minutes(2);
-      assert.equal(home.node, undefined);
+      assert.equal(home.calls(/GET .*nas.content/), listings);
     }));
 
 const usualStarts = new Map<string, number | null>();

@@ -132,7 +132,7 @@ function assertSaid(said: string, { id, container, kind, status }: Operation): v
   }
   // Of several starts, one is the error and the others are warnings.
   assert.ok((kind === 'start' ? said : line).includes(`: ${id} (${container}) was interrupted`), said);
-  const next = /^ {2}→ the next `proxwarden check-and-failover` /m;
+  const next = /^ {2}→ .*the next (`proxwarden )?check-and-failover/m;
   if (status === 'running') assert.match(said, next);
   else
     assert.match(

@@ -49,7 +49,8 @@ export class DrawnFaults {
       return await story();
     } finally {
       for (const { what, hasFired } of takeArmed()) {
-        const kind = what.replaceAll(/(?<![a-z])\d+|(?<=pve)\d/g, 'N');
+        // Without its pattern, its step, and the numbers of its guest, node or moment.
+        const kind = what.replace(/ \/.*|: .*/, '').replaceAll(/\d+[a-z]*/g, 'N');
         this.#hasFired.set(kind, hasFired || this.#hasFired.get(kind) === true);
       }
     }
