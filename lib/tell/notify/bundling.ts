@@ -1,5 +1,6 @@
 /** Decides which notices are sent now, so that an operator gets one message per event, not one per guest and step. Pure. */
 
+import { isEarlierRelease } from '../../decide/alerts/releases.ts';
 import { poweredOffTime } from '../../decide/nodes/switched-off.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision } from '../../model/decision.ts';
@@ -78,7 +79,10 @@ export function isEventOpen({ joins, at, container, about }: Notice, progress: P
       // Each run looks at the old copies of one guest.
       return about?.kind === 'old-copies' || progress.running.some(({ kind }) => kind === 'failover');
     case 'recovery':
-      return onNode.some(([name, record]) => isRecovering(state, name, record));
+      return (
+        (ageMs < STAGES_MS && awaitsEarlierAllClear(state, container)) ||
+        onNode.some(([name, record]) => isRecovering(state, name, record))
+      );
     case 'return':
       return (
         ageMs < returnStagesMs(state, container) ||
@@ -106,6 +110,14 @@ export function awaitsOthers(
 function awaitsEarlierRelease({ needs }: State, guest: string | null): boolean {
   const need = needs[`container ${guest}`];
   return need?.release !== undefined && need.toldAt === null;
+}
+
+/** Whether an earlier release has yet to end the guest's alert. Its all-clear would repeat this one. */
+function awaitsEarlierAllClear({ needs, releases = {} }: State, guest: string | null): boolean {
+  return (
+    Object.values(releases).some(({ version }) => isEarlierRelease(version)) &&
+    Object.values(needs).some(({ container, release }) => container === guest && release === undefined)
+  );
 }
 
 /** A node joins its cluster before its API responds, so frequent polls, or those of several hosts, see that in stages. */
