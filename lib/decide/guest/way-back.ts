@@ -10,6 +10,7 @@ import { DAY_MS, formatMoment } from '../../util/units.ts';
 import { adoptCommand } from '../copies/identity.ts';
 import { instanceNoteOf } from '../copies/peer-claim.ts';
 import type { Assessment } from '../decision-input.ts';
+import { damageAdvice } from '../gates/retry.ts';
 import { inactiveDiskStorage } from '../health/dead-disk.ts';
 import { startError } from '../in-place/in-place.ts';
 
@@ -64,7 +65,12 @@ export function wayBackAdvice(
     `\`${guestCommand(original, 'start')}\` on ${original.node}`,
   ];
   const loss = `what was written to ${guestLabel(current)} since ${formatMoment(current.since, observation.at)}`;
-  return `to return to ${guestLabel(original)} with its data from before the failover, run ${steps.join(', then ')}. That gives up ${loss}`;
+  // The copy that does not start was made from the original, which may not start either.
+  const damage =
+    record?.undone?.repeats?.step === 'start'
+      ? damageAdvice({ guest, record, observation, now: observation.at })
+      : '';
+  return `to return to ${guestLabel(original)} with its data from before the failover, run ${steps.join(', then ')}. That gives up ${loss}${damage}`;
 }
 
 /** The advice by guest. `busy`: the guests whose operation may still make their copy work. */
