@@ -7,7 +7,7 @@
 
 import { DISTURBED_COMMANDS, randomSteps } from './acts.ts';
 import { testRandomStories } from './stories.ts';
-import { randomWorldWithJob } from './worlds.ts';
+import { NAMES, NODES, randomWorldWithJob } from './worlds.ts';
 
 testRandomStories({
   title: 'in a cluster, no invariant is violated and no guest is lost',
@@ -15,7 +15,11 @@ testRandomStories({
   steps: randomSteps,
   fixed: { seeds: [1, 2], runs: 2 },
   soakRuns: 1000,
-  written: DISTURBED_COMMANDS,
+  written: [
+    ...NODES.map((node) => `${node} reads archives wrongly`),
+    `run failover ${NAMES[0]} --planned`,
+    ...DISTURBED_COMMANDS,
+  ],
   words: 'random/random',
   told: (all) =>
     `random stories: ${all.runs} runs, ${all.steps} steps, ${all.faults} faults and operator actions, ${all.operations} operations (${all.failovers} failovers done, ${all.standbys} of them by a standby), ${all.held} guests recovered by an advised command`,
