@@ -4,8 +4,8 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { plain } from '../support/harness/programs.ts';
 import { needNotFire } from '../support/harness/armed.ts';
+import { plain } from '../support/harness/programs.ts';
 import { Stage } from '../support/harness/stage.ts';
 import { PLUGS } from '../support/harness/staged-lab.ts';
 import { WorldFile } from '../support/harness/world.ts';

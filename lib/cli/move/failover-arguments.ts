@@ -13,10 +13,10 @@ import { UsageError } from '../arguments/usage-errors.ts';
 import { requesterOf, type RequesterArgs } from '../changes/user-name.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../locate/directories.ts';
-import type { ConfirmArgs } from './confirm-off.ts';
 import { brokenInventoryText } from '../open/open-inventory.ts';
 import { withSession, type Session } from '../session.ts';
 import { printWarnings, printResult } from '../terminal/print.ts';
+import type { ConfirmArgs } from './confirm-off.ts';
 
 interface FailoverArgs extends CommonArgs, RequesterArgs {
   readonly dryRun: boolean;

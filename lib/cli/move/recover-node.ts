@@ -9,10 +9,10 @@ import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { InconclusiveError, type ExitCode } from '../../util/errors.ts';
-import { printNothingDown, withSharedSession, type Failover } from './failover-arguments.ts';
 import type { Session } from '../session.ts';
 import { printErr, printOut, printWarnings } from '../terminal/print.ts';
 import { confirmAlone, refuseOnOutdatedNode, startsAfterLowering } from './confirm-alone.ts';
+import { printNothingDown, withSharedSession, type Failover } from './failover-arguments.ts';
 import { moveSeveral } from './move-several.ts';
 import { checkPlan, executePlan } from './saved-plans.ts';
 

@@ -15,7 +15,7 @@ import { Home } from './homes/home.ts';
 import { drawLayout, titleOf } from './homes/layout.ts';
 import { live, type Result } from './homes/life.ts';
 
-const SAMPLE = [2, 8, 18];
+const SAMPLE = [2, 18, 35];
 const seeds =
   SEED?.split(',').map(Number) ??
   (RUNS === undefined ? SAMPLE : Array.from({ length: Number(RUNS) }, () => randomInt(2 ** 31)));
@@ -31,9 +31,11 @@ for (const seed of seeds) {
   const layout = drawLayout(seed);
   test(`SEED=${seed}: ${titleOf(layout)}`, async (t) => {
     const home = await Home.build(t, layout);
-    const result = await drawn.play(() => live(home)).finally(() => {
-      for (const { at, text } of SHOW ? home.messages : []) console.log(new Date(at).toISOString(), text);
-    });
+    const result = await drawn
+      .play(() => live(home))
+      .finally(() => {
+        for (const { at, text } of SHOW ? home.messages : []) console.log(new Date(at).toISOString(), text);
+      });
     results.push(result);
     t.diagnostic(summaryOf([result]));
     assert.deepEqual(result.faults, []);

@@ -40,7 +40,8 @@ function assertNothingHidden({ diagnosis, facts }: Awaited<ReturnType<typeof run
   // A fix stands with its finding, and with the first prediction that needs it.
   for (const text of [briefReport, doctorReport].map((print) => print(diagnosis, Infinity, facts.at))) {
     const fixes = text.match(/→ .*/g) ?? [];
-    for (const fix of fixes) assert.ok(fixes.filter((each) => each === fix).length <= 2, `${fix} is repeated: ${text}`);
+    for (const fix of fixes)
+      assert.ok(fixes.filter((each) => each === fix).length <= 2, `${fix} is repeated: ${text}`);
   }
 }
 

@@ -70,7 +70,9 @@ async function play(row: Row): Promise<number | null> {
     }
     await setDelay(home, storage, seconds);
     if (storage === 'media' && seconds > 0 && seconds < Infinity)
-      await home.step('/share is slow/ need not fire: no guest uses this share, so no recovery should read it');
+      await home.step(
+        '/share is slow/ need not fire: no guest uses this share, so no recovery should read it',
+      );
     await begin(home);
     const [since, starts] = [clock.now(), home.calls(/pve1.lxc.110.status.start/)];
     lab.onChange(() => {

@@ -30,7 +30,7 @@ function slowCommand(t: TestContext) {
   return {
     script: `echo $$ >${pidFile}; until [ -e ${gate} ]; do sleep 0.01; done; echo done`,
     started,
-    async answer(): Promise<void> {
+    answer: async (): Promise<void> => {
       await started();
       const pid = Number(readFileSync(pidFile ?? '', 'utf8'));
       writeFileSync(gate ?? '', '');
