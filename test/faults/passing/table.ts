@@ -104,8 +104,9 @@ export const ROWS: readonly Row[] = LAYOUTS.flatMap((layout) =>
   ),
 ).filter(canHappen);
 
-/** The README's polls cost several times as much. */
-const README_SAMPLE: readonly Row[] = [
+/** A row that has found a fault, and only two with the README's polls, which cost several times as much. */
+const CHOSEN: readonly Row[] = [
+  { layout: 'a VM', outage: 'service', step: 'verify', trouble: 'the target reboots' },
   { layout: 'the README', outage: 'service', step: 'restore', trouble: 'the task times out' },
   {
     layout: 'the README with a VM',
@@ -118,7 +119,7 @@ const README_SAMPLE: readonly Row[] = [
 /** Each trouble once, spread over the layouts and steps. */
 export const SAMPLE: readonly Row[] = ALL_TROUBLES.flatMap((trouble, index) => {
   const rows = ROWS.filter((row) => row.trouble === trouble && !isReadme(row.layout));
-  return README_SAMPLE.find((row) => row.trouble === trouble) ?? rows[(index * 17) % rows.length] ?? [];
+  return CHOSEN.find((row) => row.trouble === trouble) ?? rows[(index * 17) % rows.length] ?? [];
 });
 
 /**
