@@ -54,7 +54,7 @@ test('cron fails a guest over, and mails that once', NEEDS, async (t) => {
   renameSync(join(inventory, '.lab'), join(inventory, 'secrets'));
   const yaml = readFileSync(join(inventory, 'home.yaml'), 'utf8');
   writeFileSync(join(inventory, 'home.yaml'), yaml.replaceAll('.lab/', 'secrets/'));
-  for (const line of PAGE.match(/^(?:mkdir -p|ln -s) .*/gm) ?? [])
+  for (const line of PAGE.match(/^(?:mkdir -p|ln -sf) .*/gm) ?? [])
     execFileSync('bash', ['-c', line], { env: { HOME: home, PATH: process.env['PATH'] } });
   mkdirSync(join(folder, 'sbin'));
   // This user may be unable to reach the tests' Node.js.
