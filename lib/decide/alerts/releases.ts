@@ -1,6 +1,7 @@
 /** Finds the other releases that poll the same state, as they do during every upgrade of a cluster. Pure. */
 
 import type { Observation } from '../../model/cluster/observation.ts';
+import type { Release } from '../../model/state/release.ts';
 import type { State } from '../../model/state/state.ts';
 import { VERSION } from '../../util/version.ts';
 
@@ -14,13 +15,17 @@ export function otherReleases(
   now: number,
 ): string[] {
   const nodes = Object.values(clusters).flatMap((view) => view.nodes);
-  return Object.entries(releases).flatMap(([node, { version, polledAt }]) =>
-    version !== VERSION &&
-    Math.abs(now - polledAt) < POLLING_MS &&
+  return Object.entries(releases).flatMap(([node, release]) =>
+    release.version !== VERSION &&
+    isPolling(release, now) &&
     !nodes.some(({ name, online }) => name === node && !online)
-      ? version
+      ? release.version
       : [],
   );
+}
+
+export function isPolling({ polledAt }: Release, now: number): boolean {
+  return Math.abs(now - polledAt) < POLLING_MS;
 }
 
 export function isEarlierRelease(version: string): boolean {

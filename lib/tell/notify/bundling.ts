@@ -1,6 +1,6 @@
 /** Decides which notices are sent now, so that an operator gets one message per event, not one per guest and step. Pure. */
 
-import { isEarlierRelease } from '../../decide/alerts/releases.ts';
+import { isEarlierRelease, isPolling } from '../../decide/alerts/releases.ts';
 import { poweredOffTime } from '../../decide/nodes/switched-off.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision } from '../../model/decision.ts';
@@ -80,7 +80,7 @@ export function isEventOpen({ joins, at, container, about }: Notice, progress: P
       return about?.kind === 'old-copies' || progress.running.some(({ kind }) => kind === 'failover');
     case 'recovery':
       return (
-        (ageMs < STAGES_MS && awaitsEarlierAllClear(state, container)) ||
+        (ageMs < STAGES_MS && awaitsEarlierAllClear(progress, container)) ||
         onNode.some(([name, record]) => isRecovering(state, name, record))
       );
     case 'return':
@@ -113,9 +113,12 @@ function awaitsEarlierRelease({ needs }: State, guest: string | null): boolean {
 }
 
 /** Whether an earlier release has yet to end the guest's alert. Its all-clear would repeat this one. */
-function awaitsEarlierAllClear({ needs, releases = {} }: State, guest: string | null): boolean {
+function awaitsEarlierAllClear(
+  { state: { needs, releases = {} }, now }: Progress,
+  guest: string | null,
+): boolean {
   return (
-    Object.values(releases).some(({ version }) => isEarlierRelease(version)) &&
+    Object.values(releases).some((each) => isEarlierRelease(each.version) && isPolling(each, now)) &&
     Object.values(needs).some(({ container, release }) => container === guest && release === undefined)
   );
 }
