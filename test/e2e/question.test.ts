@@ -39,7 +39,7 @@ describe(
       }
       const { code, screen } = await typed('failover db --planned', [QUESTION, '\u0003']);
       assert.equal(code, 1, screen);
-      assert.match(screen, /proxwarden: interrupted: nothing was changed\n$/);
+      assert.match(screen, /\nproxwarden: interrupted: nothing was changed\n$/);
       assertUntouched(stage);
       assert.equal((await stage.run('history')).stdout, 'no operations recorded\n');
     });

@@ -56,6 +56,8 @@ export function terminalPrompter(
       muted = !echo;
       return (await Promise.race([pendingAnswer, answer])).trim();
     } catch (error) {
+      // Without Enter, the error would continue the prompt's line.
+      if (echo) output.write('\n');
       throw signal.aborted ? new InterruptedError(interrupted, { cause: error }) : error;
     } finally {
       muted = false;
