@@ -1,9 +1,11 @@
 /** A manual `failover` waits for an automatic attempt on an online node, and holds back the next one meanwhile. */
 
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { PassThrough } from 'node:stream';
+import { mock, test } from 'node:test';
 import { openState } from '../../../lib/state/store.ts';
 import { Unattended } from '../../faults/passing/home.ts';
+import { here } from '../../support/harness/programs.ts';
 import { ONLY } from '../../support/switches.ts';
 
 const [BACKUPS, RESTORES] = [/^POST \S+\/vzdump .*vmid=101/, /^POST \S+\/lxc /];
@@ -94,6 +96,47 @@ story('Ctrl-C ends the hold', 2, async (home) => {
   await home.stage.clock.advance(5_000);
   assert.equal(home.record?.waitingCommand, undefined);
 });
+
+story('a prompt ends the hold', 2, async (home) => {
+  const { stage } = home;
+  const [stdin, stderr] = [Object.assign(new PassThrough(), { isTTY: true }), new PassThrough()];
+  const mocks = [mock.getter(process, 'stdin', () => stdin), mock.getter(process, 'stderr', () => stderr)];
+  try {
+    // With --debug, a terminal gets plain lines.
+    stage.program = (start) =>
+      here(start.argv[0] === 'failover' ? { ...start, io: { ...start.io, tty: true } } : start);
+    stage.background([...LATEST, '--debug']);
+    await stage.clock.advance(10_000);
+    assert.notEqual(home.record?.waitingCommand, undefined);
+    await home.minutes(9, () => stderr.readableLength > 0);
+    assert.match(String(stderr.read()), /Continue\?/);
+    assert.equal(home.record?.waitingCommand, undefined);
+    await home.minutes(3);
+    assert.equal(home.calls(BACKUPS), 2);
+  } finally {
+    stdin.end('no\n');
+    for (const each of mocks) each.mock.restore();
+  }
+});
+
+test('the wait ends after 15 minutes without progress', () =>
+  new Unattended('a container').play(async (home) => {
+    const { stage } = home;
+    const isStalled = (): boolean => home.calls(BACKUPS) > 0;
+    // The process of the attempt lives, but no longer wakes up.
+    stage.program = (start) => {
+      const { clock } = start.runtime;
+      const sleep: typeof clock.sleep = (ms, signal) => clock.sleep(isStalled() ? 60 * 60_000 : ms, signal);
+      const stalling = { ...start.runtime, clock: Object.assign(Object.create(clock), { sleep }) };
+      return here(start.argv[0] === 'failover' ? start : { ...start, runtime: stalling });
+    };
+    await home.step('break web on pve1');
+    await home.minutes(9, isStalled);
+    const since = stage.clock.now();
+    await home.step(`run ${LATEST.join(' ')}`, 'expect exit 75');
+    assert.equal(Math.round((stage.clock.now() - since) / 60_000), 15);
+    assert.deepEqual([home.record?.waitingCommand, home.calls(RESTORES)], [undefined, 0]);
+  }));
 
 story('the wait outlasts a long backup', 18, async (home) => {
   await home.step(`run ${LATEST.join(' ')}`, 'expect exit 0');
