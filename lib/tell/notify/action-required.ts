@@ -98,6 +98,30 @@ export function requiredActions(
   );
 }
 
+/** Makes the way back the step of a guest's required action. Without runs, the guest may have none yet. */
+export function withWaysBack(
+  needs: readonly RequiredAction[],
+  { containers }: State,
+  ways: Iterable<readonly [guest: string, advice: string]>,
+  only?: ReadonlySet<string>,
+): RequiredAction[] {
+  const selected = [...ways].filter(([name]) => only?.has(name) ?? true);
+  const own = selected.map(([container, next]): RequiredAction => {
+    const { current, verdict } = containers[container] ?? {};
+    const need = needs.find((each) => each.container === container);
+    const text = verdict?.reason ?? '';
+    return {
+      since: current?.since ?? 0,
+      container,
+      title: `${container} requires action`,
+      text,
+      ...need,
+      next,
+    };
+  });
+  return [...own, ...needs.filter(({ container }) => !own.some((each) => each.container === container))];
+}
+
 /** The sent alerts that are known to still require action. */
 export function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[] {
   const sent = Object.entries(state.needs)

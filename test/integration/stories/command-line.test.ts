@@ -1,5 +1,6 @@
 /** Tests flags, prompts and the service's log against a simulated cluster. */
 
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AUTOMATIC, KINDS, playHome } from '../../support/harness/one-guest.ts';
 
@@ -144,6 +145,40 @@ for (const [task, request, pause, result] of [
       'cron',
       `expect ${result}`,
     ]));
+
+const INTERRUPTED_MOVE = ['after /POST .nodes.pve1.vzdump/: runner dies', 'run failover web --planned'];
+
+test('pause --wait gives up on a move that no run resumes, and names the command for it', () =>
+  playHome({}, [
+    ...INTERRUPTED_MOVE,
+    'run pause --wait',
+    'expect exit 75',
+    'expect said /no run has resumed[^]*proxwarden failover web --resume/',
+  ]));
+
+test('pause --wait outlasts an interrupted move that cron resumes', () =>
+  playHome({ world: { throughputMiB: 1 } }, [
+    ...INTERRUPTED_MOVE,
+    async (stage) => {
+      const since = stage.clock.now();
+      void stage.clock.sleep(60_000).then(() => stage.background(['check-and-failover']));
+      await stage.command(['pause', '--wait']);
+      assert.deepEqual([stage.exit, stage.clock.now() - since > 4 * 60_000], [0, true]);
+    },
+    'expect running web on pve2',
+  ]));
+
+test('without runs, status and the report name the way back from a copy that never worked', () =>
+  playHome({}, [
+    'run check --count',
+    'at 10.0.0.101:80 other',
+    'run failover web',
+    'run check',
+    ...['status', 'report', 'report --offline --format html'].flatMap((command) => [
+      `run ${command}`,
+      'expect said /[Tt]o return to CT 101 /',
+    ]),
+  ]));
 
 test('fence off and fence on ask at a terminal, and require --yes elsewhere', () =>
   playHome(AUTOMATIC, [
