@@ -127,7 +127,7 @@ test('the wait ends after 15 minutes without progress', () =>
     stage.program = (start) => {
       const { clock } = start.runtime;
       const sleep: typeof clock.sleep = (ms, signal) => clock.sleep(isStalled() ? 60 * 60_000 : ms, signal);
-      const stalling = { ...start.runtime, clock: Object.assign(Object.create(clock), { sleep }) };
+      const stalling = { ...start.runtime, clock: { now: () => clock.now(), sleep } };
       return here(start.argv[0] === 'failover' ? start : { ...start, runtime: stalling });
     };
     await home.step('break web on pve1');

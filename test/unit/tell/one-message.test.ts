@@ -108,7 +108,14 @@ for (const [version, polledAgoMs, waits] of [
     const alert = { key: 'container dns', container: 'dns', text: '' } as const;
     const { ledger } = reconcileAlerts({}, [alert], { now: NOW, repeatMs: null, unsettled: new Set() });
     const releases = { pve2: { version, polledAt: NOW - polledAgoMs, hasCurrentHold: true } };
-    const up = notice({ kind: 'availability', container: 'dns', down: false, reason: '', since: NOW });
+    const up = notice({
+      kind: 'availability',
+      container: 'dns',
+      down: false,
+      reason: '',
+      since: NOW,
+      lastedMs: 1000,
+    });
     const state = { ...world().state, needs: ledger, releases };
     assert.equal(isEventOpen(up, { state, running: [], now: NOW }), waits);
   });
