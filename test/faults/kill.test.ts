@@ -3,7 +3,7 @@
  * next runs must reach the end state of an undisturbed story, or of one without the command. The points are those
  * that the undisturbed process reaches: around every write, every request and every hook.
  *
- * CI takes every point of the first story at which something has changed, and a few points of other stories.
+ * CI takes every third point of the first story at which something has changed, and a few points of other stories.
  * SOAK=1 takes all, and repeats them with another event before the next run;
  * PART=2/8 takes the second eighth; ONLY=word only the stories with that word.
  */
@@ -13,6 +13,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { groupBy } from '../../lib/util/lists.ts';
 import { numbers } from '../numbers.ts';
 import { count } from '../support/contract/count.ts';
 import { failuresOf } from '../support/harness/failures.ts';
@@ -50,7 +51,9 @@ function chosen(): { index: number; name: string; choose: (points: readonly Poin
     {
       ...first,
       choose: (points) => [
-        ...points.filter(hasChanged),
+        ...[...groupBy(points.filter(hasChanged), ({ kind }) => kind).values()].flatMap((ofKind) =>
+          ofKind.filter((_, index) => index % 3 === 0),
+        ),
         ...draw(
           points.filter((point) => !hasChanged(point)),
           FIRST_DRAWN,

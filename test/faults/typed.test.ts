@@ -1,6 +1,6 @@
 /**
  * Runs the commands that ProxWarden advises: each `→ … \`proxwarden …\`` in a scenario's log is run where it was shown, in a
- * lab that has had the same events. Advice that differs only in names and numbers is tried once.
+ * lab that has had the same events. Advice with the same gate and commands is tried once; with SOAK=1, each wording is.
  */
 
 import assert from 'node:assert/strict';
@@ -16,6 +16,7 @@ import { Recordings } from '../support/harness/recording.ts';
 import { loadScenario } from '../support/harness/scenario.ts';
 import { Stage } from '../support/harness/stage.ts';
 import { carryOut } from '../support/harness/steps.ts';
+import { SOAK } from '../support/switches.ts';
 
 /** The codes of InputError and BlockedError: the command refuses, whatever the world is like. */
 const REFUSED = [2, 4];
@@ -58,6 +59,11 @@ function commandsIn(text: string): string[] {
   );
 }
 
+function sampleKeyOf(text: string): string {
+  const [gate] = text.split(' ');
+  return kindOf(SOAK ? text : [gate, ...commandsIn(text).map((command) => `\`${command}\``)].join(' '));
+}
+
 /** Advice like `retry → wait, or run …`, with the gate that is in the way, if one is named. */
 function advicesIn(said: string): string[] {
   return [...said.matchAll(/(?:(?:wait|blocked): (\w+): .*)?→ (.*)/g)].flatMap(
@@ -78,7 +84,7 @@ describe('advised commands are accepted', () => {
   const recordings = new Recordings();
   const shown = selectedScenarios().flatMap((name) => shownIn(name, recordings.log(name)));
   for (const { scenario, text } of shown.toSorted((a, b) => a.at - b.at))
-    if (!kinds.has(kindOf(text))) kinds.set(kindOf(text), { scenario, text });
+    if (!kinds.has(sampleKeyOf(text))) kinds.set(sampleKeyOf(text), { scenario, text });
   for (const advice of kinds.values())
     test(`${advice.scenario}: ${advice.text}`, async () => assert.equal(await typed(advice), ''));
 });

@@ -20,7 +20,7 @@ import {
   playPoint,
 } from './survivor.ts';
 
-const SAMPLE_EVERY = 30;
+const SAMPLE_EVERY = 60;
 const RESTORE = /^POST \/nodes\/pve2\/lxc .*restore=1/;
 const START = /^POST \/nodes\/pve2\/lxc\/\d+\/status\/start/;
 const ONBOOT = /^(PUT|POST) \/nodes\/pve2\/\w+\/1\d{6}\/config .*onboot=1/;

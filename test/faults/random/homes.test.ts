@@ -2,7 +2,7 @@
  * Plays drawn homes with the disks of real nodes through `init`, some nights, a new and a growing guest, an outage of three
  * days, the failback, the cleanup, two bad nights and the removal.
  * `RUNS=40 npm test -- random/homes` plays that many new ones, and `SEED=7`
- * replays one, or several that are separated by commas. `SHOW=1` shows what the owner has read.
+ * replays one, or several that are separated by commas. `SOAK=1` adds other layouts. `SHOW=1` shows what the owner has read.
  */
 
 import assert from 'node:assert/strict';
@@ -10,12 +10,13 @@ import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { sum } from '../../../lib/util/lists.ts';
 import { DrawnFaults } from '../../support/harness/armed.ts';
-import { RUNS, SEED, SHOW } from '../../support/switches.ts';
+import { RUNS, SEED, SHOW, SOAK } from '../../support/switches.ts';
 import { Home } from './homes/home.ts';
 import { drawLayout, titleOf } from './homes/layout.ts';
 import { live, type Result } from './homes/life.ts';
 
-const SAMPLE = [2, 18, 35];
+/** In the first home, every optional event happens. */
+const SAMPLE = [44_622, 35, ...(SOAK ? [2, 18] : [])];
 const seeds =
   SEED?.split(',').map(Number) ??
   (RUNS === undefined ? SAMPLE : Array.from({ length: Number(RUNS) }, () => randomInt(2 ** 31)));

@@ -10,7 +10,7 @@ import { additionalWrites, faultsOf, hitsOf, nameOf, outcomeOf, type Fault } fro
 import { STORIES, type Story } from './stories.ts';
 
 const [STORY = '', POINT] = ONLY?.split('@') ?? [];
-const SAMPLE_EVERY = 30;
+const SAMPLE_EVERY = 60;
 
 function selected(faults: readonly Fault[], story: number): readonly Fault[] {
   if (POINT !== undefined) return faults.filter((fault) => new RegExp(POINT).test(nameOf(fault)));

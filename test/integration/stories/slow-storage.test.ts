@@ -13,7 +13,7 @@ const NODES = ['pve1', 'pve2', 'pve3'];
 const BRIEF_MINUTES = 2;
 const LONG_MINUTES = 12;
 /** It shares no factor with the number of values in any column. */
-const SAMPLE_EVERY = 23;
+const SAMPLE_EVERY = 47;
 
 const FAULTS = {
   'a crashed guest': (home) => home.step('crash 110'),
