@@ -9,6 +9,7 @@ import { ONLY, SOAK } from '../support/switches.ts';
 import { Unattended } from './passing/home.ts';
 import {
   armingSteps,
+  leavesLock,
   maxStoppedMinutes,
   mayFenceTarget,
   nameOf,
@@ -27,6 +28,12 @@ for (const row of rows)
       const hasRecovered = (): boolean =>
         home.node !== undefined && home.record?.down === false && home.record.error === null;
       await home.step(...armingSteps(row), OUTAGES[row.outage]);
+      if (leavesLock(row)) {
+        const isAdvised = (): boolean => /run `(?:pct|qm) unlock 101` on pve1/.test(home.stage.log.text());
+        await home.minutes(30, isAdvised);
+        assert.ok(isAdvised(), 'the owner is not told to unlock web');
+        await home.step('unlock 101 by hand');
+      }
       const isFenced = (): boolean =>
         mayFenceTarget(row) &&
         home.stage.mails.some(({ subject, text }) => /pve2 is powered off/.test(subject + text));

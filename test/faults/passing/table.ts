@@ -130,6 +130,14 @@ export function mayFenceTarget({ step, trouble }: Row): boolean {
   return trouble === "the target's cable is out" && step === 'verify';
 }
 
+/**
+ * An exception: a backup that ends while two nodes have no quorum cannot remove its lock, and neither can the README's
+ * token. The owner must run the advised command.
+ */
+export function leavesLock({ layout, step, trouble }: Row): boolean {
+  return isReadme(layout) && step === 'dump' && trouble === 'the target reboots';
+}
+
 export function nameOf({ layout, outage, step, trouble }: Row): string {
   return `${layout}, ${outage}, ${step}: ${trouble}`;
 }
