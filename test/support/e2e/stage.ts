@@ -74,6 +74,9 @@ export function keepSecret(secret: string): void {
   secrets.add(secret);
 }
 
+/** The time that a command gets. A wait for one of its effects must not end sooner. */
+const COMMAND_MS = 60_000;
+
 /** Runs the command to completion. */
 export async function proxwarden(words: readonly string[], options: Options = {}): Promise<Ran> {
   const begun = performance.now();
@@ -82,7 +85,7 @@ export async function proxwarden(words: readonly string[], options: Options = {}
     env: { PATH: process.env['PATH'], HOME: NO_HOME, ...WATCHED, ...options.env },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  const limit = setTimeout(() => child.kill('SIGKILL'), options.limitMs ?? 60_000);
+  const limit = setTimeout(() => child.kill('SIGKILL'), options.limitMs ?? COMMAND_MS);
   let [stdout, stderr] = ['', ''];
   child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text));
   child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr += text));
@@ -261,7 +264,7 @@ async function up(
   }
 }
 
-export async function until(done: () => boolean, limitMs = 20_000): Promise<void> {
+export async function until(done: () => boolean, limitMs = COMMAND_MS): Promise<void> {
   const end = performance.now() + limitMs;
   while (!done()) {
     assert.ok(performance.now() < end, 'timed out waiting for the condition');
