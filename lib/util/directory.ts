@@ -1,8 +1,17 @@
 /** Creates directories, and makes changes in them survive a power loss. */
 
-import { realpathSync, closeSync, fsyncSync, mkdirSync, openSync, statSync } from 'node:fs';
+import {
+  realpathSync,
+  closeSync,
+  existsSync,
+  fsyncSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  statSync,
+} from 'node:fs';
 import { basename, join, dirname } from 'node:path';
-import { errnoOf } from './errors.ts';
+import { errnoOf, trySyscall } from './errors.ts';
 
 /**
  * Creates a directory with its parents, like `mkdir -p`; new ones get `mode` and survive a power loss. Throws the
@@ -33,8 +42,15 @@ export function syncDirectory(folder: string): void {
   }
 }
 
+/** Whether nothing is at the path; false if that is unknown. It is several times cheaper than the error of another call. */
+export function isAbsent(path: string): boolean {
+  return trySyscall(() => lstatSync(path, { throwIfNoEntry: false }) === undefined) === true;
+}
+
 /** false: its parent is missing. */
 function tryCreate(folder: string, mode: number): boolean {
+  // It usually exists, and an error costs several times as much as this check.
+  if (existsSync(`${folder}/.`)) return true;
   try {
     mkdirSync(folder, { mode });
   } catch (error) {

@@ -6,6 +6,7 @@ import { errnoOf } from './errors.ts';
 
 /** For reads past the size that a file reports: it may be growing, or be in /proc or on pmxcfs. */
 const CHUNK_BYTES = 4000;
+const scratch = Buffer.allocUnsafe(64 * 1024);
 
 /** The path is a pipe, a device or a directory. Reading it may block forever, or never end. */
 export class NotAFileError extends Error {
@@ -76,10 +77,13 @@ function readOnce(
     const parts: Buffer[] = [];
     for (let remaining = most + 1; remaining > 0;) {
       const expected = parts.length === 0 ? Math.max(status.size, CHUNK_BYTES) : CHUNK_BYTES;
-      const part = Buffer.allocUnsafe(Math.min(expected, remaining));
-      const bytesRead = readSync(file, part, 0, part.length, null);
+      const length = Math.min(expected, remaining);
+      // A chunk is mostly short or empty, so only its content gets new memory.
+      const target = length > CHUNK_BYTES ? Buffer.allocUnsafe(length) : scratch;
+      const bytesRead = readSync(file, target, 0, length, null);
       if (bytesRead === 0) break;
-      parts.push(part.subarray(0, bytesRead));
+      const part = target.subarray(0, bytesRead);
+      parts.push(target === scratch ? Buffer.from(part) : part);
       remaining -= bytesRead;
     }
     const [only] = parts;
@@ -92,14 +96,12 @@ function readOnce(
   }
 }
 
-const comparisonBuffer = Buffer.allocUnsafe(64 * 1024);
-
 /** Reads to the file's end, whatever size it reports, and leaves its position unchanged. */
 function hasContent(file: number, bytes: Buffer): boolean {
   for (let offset = 0; ;) {
-    const length = readSync(file, comparisonBuffer, 0, comparisonBuffer.length, offset);
+    const length = readSync(file, scratch, 0, scratch.length, offset);
     if (length === 0) return offset === bytes.length;
-    if (!comparisonBuffer.subarray(0, length).equals(bytes.subarray(offset, offset + length))) return false;
+    if (!scratch.subarray(0, length).equals(bytes.subarray(offset, offset + length))) return false;
     offset += length;
   }
 }

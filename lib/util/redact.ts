@@ -8,13 +8,15 @@ import { unescape } from 'node:querystring';
 const MASK = '***';
 /** Shorter values would mask ordinary words. readSecret accepts them, but they are not searched for. */
 const MIN_SECRET_LENGTH = 4;
+const secrets = new Set<string>();
 const forms = new Set<string>();
 const urlParts = new Set<string>();
 let ordered: readonly string[] = [];
 
 /** Remembers a secret's value for the rest of the process, with its URL-encoded and base64 forms. */
 export function registerSecret(value: string): void {
-  if (value.length < MIN_SECRET_LENGTH) return;
+  if (value.length < MIN_SECRET_LENGTH || secrets.has(value)) return;
+  secrets.add(value);
   forms.add(value);
   for (const part of partsOfUrl(value)) urlParts.add(part);
   forms.add(encodeURIComponent(Buffer.from(value, 'utf8').toString('utf8')));
@@ -29,6 +31,7 @@ export function registerSecret(value: string): void {
 
 /** For a process that simulates many others in turn, where each secret would slow down all later ones. */
 export function forgetSecrets(): void {
+  secrets.clear();
   forms.clear();
   urlParts.clear();
   ordered = [];
@@ -55,7 +58,9 @@ function base64Forms(bytes: Buffer): string[] {
 /** The text with every registered secret, in any of its forms, replaced by `***`. */
 export function redact(text: string): string {
   let clean = text;
-  for (const form of ordered) clean = clean.replaceAll(form, MASK);
+  // Most texts are short, and a search is several times faster than a replacement.
+  for (const form of ordered)
+    if (form.length <= clean.length && clean.includes(form)) clean = clean.replaceAll(form, MASK);
   return clean;
 }
 
