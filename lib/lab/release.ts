@@ -13,6 +13,8 @@ export type Major = keyof typeof RELEASES;
 export const DEFAULT_PVE: Major = 9;
 
 const BY_NUMBER = new Intl.Collator('en', { numeric: true });
+/** By version and release. Every request needs a comparison, and a collator is slow. */
+const comparisons = new Map<string, Map<string, boolean>>();
 
 interface Versioned {
   readonly spec: Pick<WorldSpec, 'pve' | 'version'>;
@@ -32,7 +34,10 @@ export function majorOf(world: Versioned): number {
 export function hasRelease(world: { readonly spec: WorldSpec }, node: string, release: string): boolean {
   const { version = versionOf(world), packages = version } =
     world.spec.nodes.find(({ name }) => name === node) ?? {};
-  return BY_NUMBER.compare(packages, release) >= 0;
+  const known = comparisons.get(packages) ?? new Map<string, boolean>();
+  if (!known.has(release))
+    comparisons.set(packages, known.set(release, BY_NUMBER.compare(packages, release) >= 0));
+  return known.get(release) === true;
 }
 
 /** Whether a node behaves like 9.3, which gives each guest a uid (Proxmox's source; unmeasured). */

@@ -9,10 +9,13 @@ interface Timer {
 }
 
 /**
- * How many event loop turns without work count as idle. Work triggered by a timer starts in the first turn; the others
- * are a safety margin.
+ * How many event loop turns without work count as idle while a socket, a child process or an immediate may still cause
+ * some. Otherwise the first turn has completed all work that a timer triggered.
  */
 const QUIET_TURNS = 4;
+
+/** Node's names for what an idle process has too: its output, its real timers, and a thread's link to its parent. */
+const PASSIVE = new Set(['PipeWrap', 'TTYWrap', 'Timeout', 'MessagePort']);
 
 /** Node's names for operations in its thread pool. Such work counts as running without a `hold`. */
 const POOL_WORK = /^(FSReq|CloseReq|GetAddrInfoReq|GetNameInfoReq|QueryReq|Zlib)/i;
@@ -123,7 +126,9 @@ export class VirtualClock implements Clock {
         else setImmediate(turn);
       };
       const turn = (): void => {
-        const busy = this.#held > 0 || process.getActiveResourcesInfo().some((name) => POOL_WORK.test(name));
+        const active = process.getActiveResourcesInfo().filter((name) => !PASSIVE.has(name));
+        if (this.#held === 0 && active.length === 0) return resolve();
+        const busy = this.#held > 0 || active.some((name) => POOL_WORK.test(name));
         turns = busy || seen !== this.#activity ? 0 : turns + 1;
         seen = this.#activity;
         next();

@@ -129,7 +129,9 @@ export class Membership {
   }
 
   protected members(): string[] {
-    return this.all().flatMap((node) => (node.member ? [node.name] : []));
+    return this.all()
+      .filter(({ member }) => member)
+      .map(({ name }) => name);
   }
 
   protected tell(): void {

@@ -62,7 +62,7 @@ export class ClusterFs {
   #wins = 0;
   #cuts = 0;
   readonly #unsynced = new UnsyncedWrites();
-  readonly #memberTexts = new Map<string, string>();
+  readonly #memberFacts = new Map<string, string>();
   readonly #apart = new Set<string>();
   /** The nodes that have a tree of their own. */
   readonly #kept = new Set<string>();
@@ -224,6 +224,10 @@ export class ClusterFs {
     const names = this.#lab.nodeStatus().map(({ name }) => name);
     // A node keeps its address when another one leaves.
     const addresses = new Map([...(this.#lab.addresses ?? [])].map(([ip, name]) => [name, ip]));
+    const path = `${this.#folder}/${node}/members`;
+    const facts = [quorate, names, [...online], [...addresses]].join(' ');
+    // Every poll reads it many times.
+    if (this.#memberFacts.get(node) === facts) return path;
     const nodelist = Object.fromEntries(
       names.map((name, index) => [
         name,
@@ -234,12 +238,10 @@ export class ClusterFs {
         },
       ]),
     );
-    const path = join(this.#folder, node, 'members');
     const cluster = { name: 'home', version: 3, nodes: names.length, quorate: Number(quorate) };
     const text = JSON.stringify({ nodename: node, version: 6, cluster, nodelist }, null, 1);
-    // Every poll reads it many times.
-    if (this.#memberTexts.get(node) !== text) writeFileSync(path, text);
-    this.#memberTexts.set(node, text);
+    writeFileSync(path, text);
+    this.#memberFacts.set(node, facts);
     return path;
   }
 }

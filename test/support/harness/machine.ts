@@ -75,12 +75,12 @@ export function runtimeOf(
   };
   const connect = (): ReturnType<typeof labDispatcher> =>
     labDispatcher(its, clock, (origin) => {
-      const resolved = resolve(new URL(origin).hostname, labs.all, network, runner.standalone);
+      const resolved = resolve(hostnameOf(origin), labs.all, network, runner.standalone);
       if (resolved === null) throw new LabUnreachable(origin, 'timeout');
       return labs.nodeAt(resolved);
     });
   const plugsAt = (origin: string, saved?: SavedAddress): string => {
-    const { hostname } = new URL(origin);
+    const hostname = hostnameOf(origin);
     const isNtfy = routeTo(hostname, network).address === NTFY_HOST;
     if (!reaches(saved?.(hostname) ?? hostname, isNtfy ? 'alerts' : 'plugs'))
       throw new LabUnreachable(origin, 'timeout');
@@ -164,4 +164,13 @@ export function runtimeOf(
           },
         }),
   };
+}
+
+const hostnames = new Map<string, string>();
+
+/** Every request needs it. */
+function hostnameOf(origin: string): string {
+  const hostname = hostnames.get(origin) ?? new URL(origin).hostname;
+  hostnames.set(origin, hostname);
+  return hostname;
 }

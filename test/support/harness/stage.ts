@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { macOf } from '../../../lib/lab/build.ts';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import type { State } from '../../../lib/model/state/state.ts';
+import { forgetSecrets } from '../../../lib/util/redact.ts';
 import { scratchFolder } from '../../scratch.ts';
 import { watchFiles } from './files.ts';
 import { countingHex } from './hex.ts';
@@ -339,6 +340,7 @@ export class Stage implements Surroundings {
 
   close(): void {
     for (const lab of this.labs.all) lab.close();
+    forgetSecrets();
     rmSync(this.folder, { recursive: true, force: true });
   }
 }

@@ -4,6 +4,7 @@ import { mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { VirtualClock } from '../../../lib/lab/virtual-clock.ts';
 import { DeadlineError, withDeadline } from '../../../lib/util/clock.ts';
 
@@ -69,6 +70,17 @@ test('time stands still while files are written or a held child process runs', a
   assert.equal(await clock.run(real()), 7);
   assert.deepEqual([passed, clock.now()], [false, 0]);
   await rm(dir, { recursive: true });
+});
+
+test('time stands still while work continues in later turns of the event loop', async () => {
+  const clock = new VirtualClock(0);
+  void clock.sleep(60_000);
+  const work = async (): Promise<void> => {
+    await clock.sleep(1);
+    for (let turn = 0; turn < 3; turn += 1) await setImmediate();
+  };
+  await clock.run(work());
+  assert.equal(clock.now(), 1);
 });
 
 test('the limit stops endless work, and errors propagate', async () => {
