@@ -1,7 +1,7 @@
 /** Hooks around every test. scripts/dev/test.ts loads this file before the test files of a process. */
 
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
-import { afterEach, beforeEach } from 'node:test';
+import { afterEach, before, beforeEach } from 'node:test';
 import { assertFired } from './harness/armed.ts';
 
 const TIMES = process.env['PROXWARDEN_TIMES'];
@@ -14,6 +14,11 @@ function cpuSeconds(): number {
   return (user + system) / 1e6 + (Number(children[13] ?? 0) + Number(children[14] ?? 0)) / 100;
 }
 
+/** Call it once the test files are loaded. Some play a story meanwhile, whose faults would count for a running test. */
+export let beginTests: () => void;
+const loaded = new Promise<void>((resolve) => (beginTests = resolve));
+before(() => loaded);
+
 let counted = 0;
 beforeEach(() => {
   if (TIMES !== undefined && counted === 0) counted = cpuSeconds();
@@ -22,9 +27,9 @@ beforeEach(() => {
 afterEach(({ name }) => {
   if (TIMES !== undefined) {
     // Tests that run at the same time share their CPU time, which counts for the one that ends next.
-    const before = counted;
+    const earlier = counted;
     counted = cpuSeconds();
-    appendFileSync(TIMES, `${(counted - before).toFixed(2)} ${name.replaceAll('\n', ' ')}\n`);
+    appendFileSync(TIMES, `${(counted - earlier).toFixed(2)} ${name.replaceAll('\n', ' ')}\n`);
   }
   assertFired();
 });
