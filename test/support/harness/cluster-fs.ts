@@ -61,7 +61,7 @@ export class ClusterFs {
   duringRename: ((node: string, path: string) => void) | null = null;
   #wins = 0;
   #cuts = 0;
-  readonly #unsynced = new UnsyncedWrites();
+  #unsynced = new UnsyncedWrites();
   readonly #memberFacts = new Map<string, string>();
   readonly #apart = new Set<string>();
   /** The nodes that have a tree of their own. */
@@ -117,6 +117,11 @@ export class ClusterFs {
     for (const { node, at, lostMs } of databases?.cuts.slice(this.#cuts) ?? [])
       this.#unsynced.undo(node, join(this.#folder, node, 'pve'), at - lostMs);
     this.#cuts = databases?.cuts.length ?? 0;
+  }
+
+  /** Frees memory, since Node.js keeps the stage of an ended test. */
+  close(): void {
+    this.#unsynced = new UnsyncedWrites();
   }
 
   /** An fsync of the node's database. */

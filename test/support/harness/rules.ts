@@ -55,7 +55,7 @@ export class Rules {
   /** Guests that were legitimately deleted. */
   readonly #cleaned = new Set<string>();
   /** When each runner last read the cluster's lists. */
-  readonly #readAt = new Map<Runner, number>();
+  readonly #readAt = new WeakMap<Runner, number>();
 
   constructor(
     { labs, network, clock }: { labs: Labs; network: Network; clock: Clock },

@@ -340,6 +340,7 @@ export class Stage implements Surroundings {
 
   close(): void {
     for (const lab of this.labs.all) lab.close();
+    this.machines.clusterFs?.close();
     forgetSecrets();
     rmSync(this.folder, { recursive: true, force: true });
   }

@@ -24,8 +24,10 @@ export class UnsyncedWrites {
   add(nodes: Iterable<string>, { at, path, real }: { at: number; path: string; real: string }): void {
     const write = { at, path, replaced: read(real) };
     for (const node of nodes) {
-      const recent = (this.#writes.get(node) ?? []).filter((earlier) => earlier.at > at - KEPT_MS);
-      this.#writes.set(node, [...recent, write]);
+      const recent = this.#writes.get(node) ?? [];
+      recent.push(write);
+      while ((recent[0]?.at ?? at) <= at - KEPT_MS) recent.shift();
+      this.#writes.set(node, recent);
     }
   }
 
