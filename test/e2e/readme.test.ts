@@ -6,7 +6,7 @@ import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { scratchFolder } from '../scratch.ts';
-import { COMMAND } from '../support/e2e/stage.ts';
+import { COMMAND, WATCHED } from '../support/e2e/stage.ts';
 import { freeBase } from '../support/lab/sockets.ts';
 
 /** What the README's comments promise, by a part of the line. */
@@ -31,7 +31,7 @@ test('the four uses of the README work in the lab, and each block is safe to pas
   /** Exported variables last until the next line. */
   const enter = (line: string): { readonly code: number | null; readonly output: string } => {
     const script = `. ${variables}\n${line}\ncode=$?; export -p > ${variables}; exit $code`;
-    const env = { HOME: home, PATH: `${dirname(process.execPath)}:/usr/bin:/bin` };
+    const env = { HOME: home, PATH: `${dirname(process.execPath)}:/usr/bin:/bin`, ...WATCHED };
     const ran = spawnSync('bash', ['-c', script], { cwd, env, encoding: 'utf8', timeout: 180_000 });
     return { code: ran.status, output: ran.stdout + ran.stderr };
   };

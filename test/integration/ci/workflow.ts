@@ -7,6 +7,7 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
+import { WATCHED } from '../../support/e2e/stage.ts';
 
 const Env = z.record(z.string(), z.union([z.string(), z.number()])).default({});
 const Step = z.object({
@@ -81,6 +82,7 @@ export async function runWorkflow(name: string, situation: Situation): Promise<J
       env: {
         PATH: process.env['PATH'],
         HOME: situation.folder,
+        ...WATCHED,
         CI: 'true',
         GITHUB_ACTIONS: 'true',
         GITHUB_WORKSPACE: tree,
