@@ -21,11 +21,16 @@ import { startError } from '../in-place/in-place.ts';
 export function hasNeverWorked(record: GuestState | undefined, current: Copy, now: number): boolean {
   if (record === undefined || current.epoch === 0 || current.was !== undefined) return false;
   const { error, undone, lastHealthyAt } = record;
-  if ((lastHealthyAt ?? 0) >= current.since) return false;
+  if (lastWorkedAt(record) >= current.since) return false;
   const hasFailed = [error, undone].some(
     (failure) => failure != null && failure.operation === current.operation,
   );
   return hasFailed || (lastHealthyAt !== null && now - current.since < DAY_MS);
+}
+
+/** Without scheduled runs, only a manual `check` sees that the owner has repaired a copy. */
+function lastWorkedAt(record: GuestState | undefined): number {
+  return Math.max(record?.lastHealthyAt ?? 0, record?.uncountedHealthyAt ?? 0);
 }
 
 /** The commands, and what they lose. Null: the copy has worked, or the one before it is not available. */
@@ -41,9 +46,7 @@ export function wayBackAdvice(
   if (!hasNeverWorked(record, current, observation.at)) return null;
   // The attempts on other targets have not worked either. A copy that was adopted or reinstated is no attempt.
   const [original] = superseded
-    .filter(
-      ({ epoch, since, was }) => epoch === 0 || was !== undefined || since <= (record?.lastHealthyAt ?? 0),
-    )
+    .filter(({ epoch, since, was }) => epoch === 0 || was !== undefined || since <= lastWorkedAt(record))
     .toSorted((a, b) => b.epoch - a.epoch);
   const statusOf = (copy: Copy): string | undefined => {
     const view = observation.clusters[copy.cluster];

@@ -168,6 +168,44 @@ test('pause --wait outlasts an interrupted move that cron resumes', () =>
     'expect running web on pve2',
   ]));
 
+for (const [hasRuns, exit, most] of [
+  [true, 0, 8],
+  [false, 75, 16],
+] as const)
+  test(`pause --wait awaits a schedule of five minutes that has ${hasRuns ? 'not ' : ''}ended`, () =>
+    playHome({}, [
+      'cron',
+      'wait 4m',
+      'cron',
+      'wait 4m',
+      'cron',
+      ...INTERRUPTED_MOVE,
+      async (stage) => {
+        const since = stage.clock.now();
+        if (hasRuns) void stage.clock.sleep(5 * 60_000).then(() => stage.background(['check-and-failover']));
+        await stage.command(['pause', '--wait']);
+        assert.deepEqual([stage.exit, stage.clock.now() - since < most * 60_000], [exit, true]);
+      },
+    ]));
+
+for (const kind of KINDS)
+  for (const hasWorked of [true, false])
+    test(`a copy (${kind}) that has ${hasWorked ? '' : 'not '}passed a manual check has ${hasWorked ? 'no' : 'a'} way back`, () =>
+      playHome({ kind }, [
+        'run check --count',
+        'run check',
+        'at 10.0.0.101:80 other',
+        'run failover web',
+        ...(hasWorked ? ['at 10.0.0.101:80 lab', 'run check', 'at 10.0.0.101:80 other'] : []),
+        'wait 2m',
+        ...['report', 'check', 'status', 'report --offline', 'check-and-failover', 'status'].flatMap(
+          (command) => [
+            `run ${command}`,
+            `expect ${hasWorked ? 'not ' : ''}said /[Tt]o return to (CT|VM) 101 /`,
+          ],
+        ),
+      ]));
+
 test('without runs, status and the report name the way back from a copy that never worked', () =>
   playHome({}, [
     'run check --count',
