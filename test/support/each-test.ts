@@ -7,6 +7,9 @@ import { assertFired } from './harness/armed.ts';
 const TIMES = process.env['PROXWARDEN_TIMES'];
 const STAT = '/proc/self/stat';
 
+// A coverage run has no bundler that defines it.
+Object.assign(globalThis, { PROXWARDEN_BUILD: 'test' });
+
 /** The CPU time of this process and of its ended children. Only Linux reports the latter, in hundredths of a second. */
 function cpuSeconds(): number {
   const { user, system } = process.cpuUsage();

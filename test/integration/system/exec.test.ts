@@ -44,9 +44,11 @@ test('passes arguments, environment and standard input untouched, and nothing el
   assert.equal(result.exitCode, 7);
   assert.equal(result.stdout, `1|${odd}|über\n\n`);
   const names = result.stderr.split('\n').map((line) => line.split('=')[0]);
-  // PWD, OLDPWD, SHLVL and _ are the shell's own.
+  // PWD, OLDPWD, SHLVL and _ are the shell's own. Node.js passes NODE_V8_COVERAGE to every child.
   assert.deepEqual(
-    names.filter((name) => name !== '' && !['PWD', 'OLDPWD', 'SHLVL', '_'].includes(name ?? '')),
+    names.filter(
+      (name) => name !== '' && !['PWD', 'OLDPWD', 'SHLVL', '_', 'NODE_V8_COVERAGE'].includes(name ?? ''),
+    ),
     ['ONLY', 'PATH'],
   );
   assert.equal(result.failure, undefined);

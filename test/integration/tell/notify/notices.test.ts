@@ -31,9 +31,9 @@ test('notifies of transitions, and never of single checks or steps', () => {
 });
 
 test('backups and cleanups send no notification', () => {
-  for (const of of ['backup', 'prune', 'restore', 'reconcile', 'cleanup'] as const) {
-    assert.equal(noticeOf({ ...EVENTS['operation-started'], of }, NOW), null);
-    assert.equal(noticeOf({ ...EVENTS['operation-ended'], of }, NOW), null);
+  for (const kind of ['backup', 'prune', 'restore', 'reconcile', 'cleanup'] as const) {
+    assert.equal(noticeOf({ ...EVENTS['operation-started'], of: kind }, NOW), null);
+    assert.equal(noticeOf({ ...EVENTS['operation-ended'], of: kind }, NOW), null);
   }
 });
 
