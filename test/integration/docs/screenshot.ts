@@ -75,7 +75,7 @@ async function failoverScreen(): Promise<string> {
 async function notesInOutage(): Promise<string> {
   const lab = openStage(WALKTHROUGH_LAB);
   try {
-    await setUpHome({ mock, ...ends }, lab);
+    await setUpHome({ mock }, lab);
     await transcriptOf(NOTES_STEPS, lab);
     const file =
       lab.stage.machines.clusterFs?.real(lab.stage.who, '/etc/pve/datacenter.cfg') ?? assert.fail();

@@ -1,5 +1,8 @@
 /** Runs the command lines of a scenario: the commands themselves in this process, or a test's replacement. */
 
+import { ChildProcess } from 'node:child_process';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import * as z from 'zod';
 import type { Invocation } from '../../../lib/cli/command.ts';
 import { main } from '../../../lib/cli/main.ts';
 import type { Io } from '../../../lib/cli/terminal/io.ts';
@@ -39,5 +42,19 @@ export const here: Program = (start) =>
   Promise.race([runners.run(start.runner, () => plain(start)), start.runner.died.then(() => null)]);
 
 /** The same for a runner that can't die and uses the real file system, which is faster. */
-export const plain: Program = ({ argv, cwd, runtime, io, asker, signal, release = { main, COMMANDS } }) =>
-  release.main(argv, release.COMMANDS, { runtime, io, signal, cwd, asker });
+export const plain: Program = (start) => {
+  const { argv, cwd, runtime, io, asker, signal, release = { main, COMMANDS } } = start;
+  const end = holdClockForChildren(start.clock);
+  const code = release.main(argv, release.COMMANDS, { runtime, io, signal, cwd, asker });
+  Promise.race([code, start.runner.died]).then(end, end);
+  return code;
+};
+
+const Spawned = z.object({ process: z.instanceof(ChildProcess) });
+
+/** Some commands run real programs, such as `id` and `git`. The clock waits for each, until the result is called. */
+function holdClockForChildren(clock: VirtualClock): () => void {
+  const hold = (message: unknown): void => void Spawned.parse(message).process.once('close', clock.hold());
+  subscribe('child_process', hold);
+  return () => void unsubscribe('child_process', hold);
+}
