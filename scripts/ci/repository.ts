@@ -3,6 +3,7 @@
 import { existsSync, mkdirSync, realpathSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { whyCommitIsTooLarge } from '../../lib/system/commit-limits.ts';
+import { gitEnvironment } from '../../lib/system/git-environment.ts';
 import { sh, type CommandResult, type Sh } from '../../lib/system/sh.ts';
 import { FailedError, InputError } from '../../lib/util/errors.ts';
 import { refuseIfMain } from '../run-if-main.ts';
@@ -18,7 +19,11 @@ const SETTINGS = [
 ].flatMap((setting) => ['-c', setting]);
 
 function shellOf(job: Job): Sh {
-  const env = { ...job.env, GITHUB_TOKEN: job.variable('GITHUB_TOKEN'), GIT_TERMINAL_PROMPT: '0' };
+  const env = {
+    ...gitEnvironment(job.env),
+    GITHUB_TOKEN: job.variable('GITHUB_TOKEN'),
+    GIT_TERMINAL_PROMPT: '0',
+  };
   return sh({ env, timeoutMs: GIT_TIMEOUT_MS, signal: job.signal });
 }
 

@@ -80,16 +80,20 @@ function pathOf(descriptor: number): string {
 
 /**
  * Inspects a child process. Its arguments must never contain a secret. Its environment may contain one only if the
- * child is ProxWarden itself, which reads `env:NAME` from it.
+ * child is ProxWarden itself, which reads `env:NAME` from it. In a job, git also gets the forge's token.
  */
 function lookAtChild(program: unknown, ...more: unknown[]): void {
   const [file, words] = [String(program), Array.isArray(more[0]) ? more[0].map(String) : []];
   for (const word of [file, ...words]) if (holds(word)) found(`argument of ${basename(file)}`, word);
   const options = more[Array.isArray(more[0]) ? 1 : 0];
-  if (!isCommand || file === process.execPath || typeof options !== 'object' || options === null) return;
+  // zx passes a whole command line.
+  const isNode = file === process.execPath || file.startsWith(`'${process.execPath}' `);
+  const command = basename(file.replace(/ .*/s, ''));
+  if (!isCommand || isNode || typeof options !== 'object' || options === null) return;
   const env: unknown = Reflect.get(options, 'env');
   for (const [name, value] of Object.entries(env ?? {}))
-    if (holds(String(value))) found(`environment of ${basename(file)}`, `${name}=${String(value)}`);
+    if (holds(String(value)) && !(name === 'GITHUB_TOKEN' && command === 'git'))
+      found(`environment of ${command}`, `${name}=${String(value)}`);
 }
 
 function before(object: object, name: string, watch: (...args: readonly unknown[]) => void): void {

@@ -123,7 +123,13 @@ test('the workflows run in a separate inventory repository, with the installed p
       workflows: more.workflows ?? 'test/integration/ci/2a219fd0',
       event: {},
       contexts: { 'github.token': token, 'vars.PROXWARDEN_STATE': state, ...more.contexts },
-      env: { TOOL: 'node_modules/proxwarden', GITHUB_API_URL: github.url, ...more.env },
+      env: {
+        TOOL: 'node_modules/proxwarden',
+        GITHUB_API_URL: github.url,
+        // A runner may hold a secret for `env:NAME`, which must not reach git.
+        PROXWARDEN_OTHER_TOKEN: tokenSecret(1),
+        ...more.env,
+      },
       instead: (step, tree) => {
         const { uses = '', run = '' } = step;
         if (uses.startsWith('actions/setup-node@')) return () => undefined;

@@ -97,6 +97,16 @@ test('detects a secret in the environment of the command’s child, but not of t
   assert.deepEqual(reported(t, code), []);
 });
 
+for (const [line, name, found] of [
+  ['git --version', 'GITHUB_TOKEN', []],
+  ['git --version', 'PROXWARDEN_HOME_TOKEN', ['environment of git']],
+  ['true git', 'GITHUB_TOKEN', ['environment of true']],
+] as const)
+  test(`${found.length === 0 ? 'allows' : 'detects'} ${name} in the environment of \`${line}\``, (t) => {
+    const code = `spawnSync('${line}', [], { shell: true, env: { PATH: process.env.PATH, ${name}: secret } })`;
+    assert.deepEqual(reported(t, code, 'proxwarden.js'), found);
+  });
+
 test('detects a secret printed by a command that is started as in the end-to-end tests', (t) => {
   const code = `spawnSync(process.execPath, [${JSON.stringify(COMMAND)}, secret]);`;
   assert.deepEqual(reported(t, code), ['argument of node', 'stderr']);

@@ -2,6 +2,7 @@
 
 import type { Runtime } from '../../../model/runtime.ts';
 import { MAX_COMMIT_MIB } from '../../../system/commit-limits.ts';
+import { gitEnvironment } from '../../../system/git-environment.ts';
 import { sh, type CommandResult, type Sh } from '../../../system/sh.ts';
 import { FailedError } from '../../../util/errors.ts';
 import { plainText, shellWord } from '../../../util/text.ts';
@@ -9,10 +10,6 @@ import { credentialsIn, withoutCredentials } from '../../../util/url.ts';
 
 /** A hung fetch ends before the next scheduled one starts. */
 export const GIT_TIMEOUT_MS = 45_000;
-
-/** What git needs to find its settings, credentials and proxy. The inventory's secrets are not passed on. */
-const INHERITED =
-  /^(PATH|HOME|XDG_\w+|SSH_AUTH_SOCK|DBUS_SESSION_BUS_ADDRESS|SSL_CERT_\w+|GIT_(SSH|SSL|CONFIG)\w*|(https?|all|no)_proxy)$/i;
 
 const ENVIRONMENT = {
   LC_ALL: 'C',
@@ -61,12 +58,9 @@ export interface Git {
 }
 
 export function openGit(clone: string, env: Runtime['env'], signal: AbortSignal, index?: string): Git {
-  const inherited = Object.entries(env).flatMap(([name, value]) =>
-    value !== undefined && INHERITED.test(name) ? [[name, value] as const] : [],
-  );
   const $ = sh({
     env: {
-      ...Object.fromEntries(inherited),
+      ...gitEnvironment(env),
       ...ENVIRONMENT,
       ...(index === undefined ? {} : { GIT_INDEX_FILE: index }),
     },
