@@ -4,7 +4,7 @@
 const INHERITED = [
   /^(PATH|LD_LIBRARY_PATH|TMPDIR|HOME|XDG_\w+|GNUPGHOME|SSH_AUTH_SOCK|DBUS_SESSION_BUS_ADDRESS)$/,
   /^((NIX_)?SSL_CERT_\w+|CURL_CA_BUNDLE|(https?|all|no)_proxy)$/i,
-  /^GIT_(SSH|SSL|CONFIG|EXEC_PATH|HTTP|PROXY|AUTHOR|COMMITTER)\w*$/,
+  /^GIT_(SSH|SSL|CONFIG|EXEC_PATH|HTTP|LFS|PROXY|AUTHOR|COMMITTER)\w*$/,
 ];
 
 export function gitEnvironment(env: Readonly<Record<string, string | undefined>>): Record<string, string> {

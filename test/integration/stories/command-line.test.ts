@@ -168,17 +168,19 @@ test('pause --wait outlasts an interrupted move that cron resumes', () =>
     'expect running web on pve2',
   ]));
 
-for (const [hasRuns, exit, most] of [
-  [true, 0, 8],
-  [false, 75, 16],
+for (const [schedule, followUps, hasRuns, exit, most] of [
+  ['that continues', 0, true, 0, 8],
+  ['whose last job has polled often', 9, true, 0, 8],
+  ['that has ended', 0, false, 75, 16],
 ] as const)
-  test(`pause --wait awaits a schedule of five minutes that has ${hasRuns ? 'not ' : ''}ended`, () =>
+  test(`pause --wait awaits a schedule of five minutes ${schedule}`, () =>
     playHome({}, [
       'cron',
       'wait 4m',
       'cron',
       'wait 4m',
       'cron',
+      ...Array.from({ length: followUps }, () => ['wait 15s', 'run check-and-failover']).flat(),
       ...INTERRUPTED_MOVE,
       async (stage) => {
         const since = stage.clock.now();
