@@ -27,6 +27,7 @@ test('the demo fits 80 lines, and shows the steps for a failed service and then 
   assert.doesNotMatch(ran.stderr, / is waiting: | pass {2}|op-\d/);
   assert.equal(ran.stderr.match(/: verify health: /g)?.length, 2);
   assert.match(ran.stderr, /web: back up source: [^]*web is running on pve3 as CT 1000102[^]*db: unhealthy/);
+  assert.doesNotMatch(ran.stderr, /db: unhealthy[^]*web is up again/);
   assert.match(ran.stdout, /No split-brain: no guest ever ran twice at the same time\./);
   // The next test runs these two commands.
   assert.match(ran.stdout, /lab up --background`,\s+then\s+`.*check --inventory inventory\/example`/);

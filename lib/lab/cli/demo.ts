@@ -117,6 +117,8 @@ async function startLab(dir: string, root: string, { runtime }: Invocation): Pro
       readFileSync(file, 'utf8')
         .replace('interval: 10s', `interval: ${INTERVAL_SECONDS}s`)
         .replace('failureThreshold: 3', 'failureThreshold: 2')
+        // Otherwise the first guest's recovery would be reported in the second one's scene.
+        .replace('recoveryThreshold: 2', 'recoveryThreshold: 1')
         // A restart that does not help would take two minutes.
         .replace('    auto: true', '    restart: 0\n    auto: true'),
     );
