@@ -267,13 +267,18 @@ function skipRawLines(worker: Worker, config: GuestConfig): void {
   worker.log('--------------------------------');
 }
 
-/** Restores the old config, since nothing has been destroyed yet. */
+/**
+ * Restores the old config, since nothing has been destroyed yet. Without one, the vmid's firewall file is deleted too
+ * (Proxmox's source; unmeasured).
+ */
 async function rollback(
   world: World,
   request: CreateRequest,
   old: GuestConfig | null,
   pid: number,
 ): Promise<void> {
-  if (old === null) world.cfs.remove(request.node, request.vmid);
-  else await world.guests.write(request.node, request.vmid, old, pid);
+  if (old === null) {
+    world.cfs.remove(request.node, request.vmid);
+    world.attached.firewalls.delete(request.vmid);
+  } else await world.guests.write(request.node, request.vmid, old, pid);
 }
