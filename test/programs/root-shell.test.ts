@@ -11,12 +11,13 @@ import {
   mkdtempSync,
   mkdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
 import { createServer } from 'node:net';
 import { hostname, tmpdir, userInfo } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, afterEach, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QDEVICE_STOPPED_MARKER } from '../../lib/model/cluster/two-node.ts';
@@ -175,12 +176,57 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
       for (let times = 0; times < 2; times += 1)
         assert.deepEqual(await move(CONFIG, ASIDE, sha1), { kind: 'ended', exitCode: 0, output: '' });
       assert.deepEqual(listed(), ['pve2/102', 'pve3/103']);
-      assert.deepEqual(bench.lab.files('proxwarden/retired'), [ASIDE]);
+      assert.deepEqual(bench.lab.files('proxwarden/retired'), [ASIDE, `${ASIDE}.fw`]);
       await refused(call({ order: { kind: 'read-config', path: CONFIG } }), /101\.conf does not exist/);
       for (let times = 0; times < 2; times += 1)
         assert.deepEqual(await move(ASIDE, CONFIG, sha1), { kind: 'ended', exitCode: 0, output: '' });
       assert.deepEqual(listed(), ['pve1/101', 'pve2/102', 'pve3/103']);
       await refused(move('nodes/pve1/lxc/999.conf', ASIDE, sha1), /999\.conf does not exist/);
+    });
+
+    const RULES = join(file('pve'), 'firewall/101.fw');
+    const rules = (): string | null => (existsSync(RULES) ? readFileSync(RULES, 'utf8') : null);
+    const setRules = (content: string | null): void => {
+      mkdirSync(dirname(RULES), { recursive: true });
+      if (content === null) rmSync(RULES, { force: true });
+      else writeFileSync(RULES, content);
+    };
+
+    for (const own of ['[OPTIONS]\nenable: 1\n', null])
+      for (const restored of ['[RULES]\nIN ACCEPT\n', null])
+        test(`a config ${own === null ? 'without' : 'with'} a firewall file returns as it was, after a restore has ${restored === null ? 'deleted' : 'written'} one`, async () => {
+          const sha1 = sum();
+          setRules(own);
+          await move(CONFIG, ASIDE, sha1);
+          assert.equal(rules(), own);
+          setRules(restored);
+          // A repeated request must not save the rules of the copy.
+          await move(CONFIG, ASIDE, sha1);
+          assert.deepEqual(await move(ASIDE, CONFIG, sha1), { kind: 'ended', exitCode: 0, output: '' });
+          assert.deepEqual([rules(), bench.lab.files('proxwarden/retired')], [own, []]);
+        });
+
+    test('a config that an earlier release has moved aside returns to the current firewall file', async () => {
+      const sha1 = sum();
+      renameSync(join(file('pve'), CONFIG), join(file('pve'), ASIDE));
+      setRules('[RULES]\n');
+      await move(ASIDE, CONFIG, sha1);
+      assert.deepEqual([rules(), sum()], ['[RULES]\n', sha1]);
+    });
+
+    test('a config stays where it is if its firewall file cannot be saved or restored', async () => {
+      const sha1 = sum();
+      const saved = join(file('pve'), `${ASIDE}.fw`);
+      setRules('[RULES]\n');
+      mkdirSync(saved);
+      await refused(move(CONFIG, ASIDE, sha1), /cannot save .*101\.fw/);
+      rmSync(saved, { recursive: true });
+      await move(CONFIG, ASIDE, sha1);
+      rmSync(dirname(RULES), { recursive: true });
+      await refused(move(ASIDE, CONFIG, sha1), /cannot restore .*101\.fw/);
+      setRules(null);
+      await move(ASIDE, CONFIG, sha1);
+      assert.deepEqual([rules(), sum()], ['[RULES]\n', sha1]);
     });
 
     test('never overwrites a config, and writes nothing without quorum', async () => {

@@ -80,10 +80,10 @@ export function unstartedCopyFinding(
   const remove: Step = { name: 'remove copy', run: (o, r) => removeUnstarted(o, r, pending, op.id) };
   return {
     container: guest.name,
-    text: `${key} is left over from ${op.id} (${op.status}); planned action: delete it`,
+    text: `${key} is left over from ${op.id} (${op.status}); planned action: ${moved === null ? 'delete it' : 'set its config aside'}`,
     act: reconcileAction(
       guest,
-      `delete the unfinished copy ${key}`,
+      `${moved === null ? 'delete' : 'set aside'} the unfinished copy ${key}`,
       [remove, ...(moved === null ? [] : [moveConfigBackStep(op)])],
       { ...TIDYING, data: { moved } },
     ),

@@ -43,10 +43,10 @@ test(`${RULE}: after an operation that is too old to resume, the advised command
   assert.equal(await recover([...faults, MOVE, 'wait 3h', 'revive pve2', 'wait 60s']), 1);
 });
 
-test(`${RULE}: a rollback that waits for an operator names its commands in the guest's alert`, async () => {
+test(`${RULE}: a rollback that waits for the copy's vmid continues when the target has booted`, async () => {
   const sameVmid = `${INVENTORY.replace('auto: true', 'auto: true, identity: same-vmid')}shell: { ssh: { user: root } }\n`;
   const faults = [`${RESTORE}: in 1s: kill pve2`, MOVE, 'revive pve2', 'wait 60s'];
-  assert.equal(await recover(faults, sameVmid), 1);
+  assert.equal(await recover(faults, sameVmid), 0);
 });
 
 test(`${RULE}: the checker notices a guest that is down without an alert`, async () => {
