@@ -10,6 +10,7 @@ import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { recordAttempt } from '../copy/abandoned.ts';
+import { setCopyAside } from '../copy/config-aside.ts';
 import { runDiscardCommand } from '../copy/partial-copy.ts';
 import { keepPartialAsPlaceholder } from '../copy/placeholder.ts';
 import { hasOwnVmid, removePartialVm } from '../copy/remove.ts';
@@ -20,6 +21,7 @@ import type { ActContext } from '../operation/context.ts';
 import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { withStep, type ReconcileFinding } from './finding.ts';
+import { SET_ASIDE_STEP } from './set-aside.ts';
 
 /**
  * A copy without a lineage line, which a restore writes last. `op`: the journal of that restore, unless it has been
@@ -33,6 +35,18 @@ export function partialRestoreFinding(
   const key = copyName(remains, guest.cluster);
   const what = `${key} is left over from the interrupted restore of ${remains.operation ?? '?'}`;
   if (hasOwnVmid({ guest }, remains)) return placeholderFinding(guest, { remains, detail, what });
+  // The next run moves the original's config back.
+  if (op?.data.moved != null)
+    return {
+      container: guest.name,
+      text: `${what}; planned action: set its config aside`,
+      act: reconcileAction(
+        guest,
+        `set aside the partial restore ${key}`,
+        [{ name: SET_ASIDE_STEP, run: (c) => setPartialRestoreAside(c, remains, op) }],
+        TIDYING,
+      ),
+    };
   const isOwnVmid = remains.vmid === guest.vmid;
   const hasShell = (inventory.clusters[remains.cluster]?.shell ?? null) !== null;
   const canDelete = isBareVm(detail) || (hasShell && detail.lock === 'create');
@@ -85,6 +99,19 @@ function placeholderFinding(
       TIDYING,
     ),
   };
+}
+
+/** Frees the vmid for the original, whose config `op` has moved aside. This deletes nothing, so it needs less proof. */
+async function setPartialRestoreAside(
+  context: OperationContext,
+  remains: AbandonedCopy,
+  op: Operation,
+): Promise<string> {
+  const detail = await readCopy(context, await quorateApi(context, remains.cluster), remains);
+  const restore = await ownRestoreStatus({ ...context, op }, remains, detail);
+  if (restore === null || restore === 'running')
+    throw new BlockedError(`${copyName(remains)} has changed, or is still being restored`);
+  return setCopyAside(context, remains);
 }
 
 /**
