@@ -24,7 +24,7 @@ const rows =
 
 for (const row of rows)
   test(`a passing trouble needs no owner: ${nameOf(row)}`, (t) =>
-    new Unattended(row.layout).play(async (home) => {
+    new Unattended(row.layout, undefined, row.mode).play(async (home) => {
       const hasRecovered = (): boolean =>
         home.node !== undefined && home.record?.down === false && home.record.error === null;
       await home.step(...armingSteps(row), OUTAGES[row.outage]);
@@ -44,6 +44,7 @@ for (const row of rows)
       assert.equal(home.hasLostData, row.outage === 'node');
       // The guest may have recovered before the end of the trouble, which is armed too.
       await home.step('wait 3m');
+      home.assertAttachedIntact(row.mode === 'same-vmid' && row.outage === 'node');
       if (row.outage === 'node') return;
       const stopped = `web was stopped for ${home.stoppedMinutes.toFixed(1)} min`;
       t.diagnostic(stopped);

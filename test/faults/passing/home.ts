@@ -1,5 +1,6 @@
 /** A home with automatic failover and the guest `web`, whose only target is pve2. Its owner runs no command. */
 
+import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { password } from '../../secrets.ts';
@@ -9,7 +10,7 @@ import { Stage } from '../../support/harness/stage.ts';
 import { perform, type Step } from '../../support/harness/steps.ts';
 import { WorldFile } from '../../support/harness/world.ts';
 import { LOG_LINES, SHOW } from '../../support/switches.ts';
-import { isReadme, type Row } from './table.ts';
+import { isReadme, type Mode, type Row } from './table.ts';
 
 /** The README's inventory, with the lab's token and guest. */
 function readmeInventory(): string {
@@ -20,15 +21,30 @@ function readmeInventory(): string {
     .replace('10.0.0.53:53', '10.0.0.101:80');
 }
 
+const ATTACHED = { pool: 'family', acl: { 'ben@pve': 'PVEVMUser' }, firewall: 'policy_in: ACCEPT' };
+const SHELL = 'shell: { ssh: { user: root } }\n';
+
+function withMode(inventory: string, mode: Mode): string {
+  const set = (key: string): string => inventory.replace('failover: { ', `failover: { ${key}, `);
+  if (mode === 'default') return inventory;
+  if (mode === 'standby')
+    return inventory.replace('nodes: [pve2],', 'nodes: [pve2], standby: { node: pve2 },');
+  if (mode === 'autostart: proxwarden') return set(mode);
+  return set(mode === 'same-vmid' ? 'identity: same-vmid' : mode) + SHELL;
+}
+
 export class Unattended {
   readonly stage: Stage;
   readonly #hosts: readonly string[];
   readonly #argv: readonly string[];
+  readonly #mode: Mode | undefined;
+  /** The calls before the story, which has a standby by then. */
+  #earlierCalls = 0;
   #stoppedMs = 0;
   #stoppedAt: number | null = null;
 
-  /** `edit` changes the inventory. */
-  constructor(layout: Row['layout'], edit = (text: string): string => text) {
+  /** `edit` changes the inventory. With a `mode`, web also has a permission, a pool and firewall rules. */
+  constructor(layout: Row['layout'], edit = (text: string): string => text, mode?: Mode) {
     const nodes = ['pve1', 'pve2', 'pve3'].slice(0, layout === 'two nodes' || isReadme(layout) ? 2 : 3);
     const isVm = layout.endsWith('a VM');
     const web = {
@@ -38,12 +54,14 @@ export class Unattended {
       storage: 'pool',
       diskMiB: 1000,
       serves: ['http 10.0.0.101:80 after 10s'],
+      ...(mode === undefined ? {} : ATTACHED),
     };
     const world = WorldFile.parse({
       nodes,
       qdevice: layout === 'two nodes',
       onNodes: layout === 'all nodes',
       rootLogin: true,
+      drills: mode === 'standby',
       throughputMiB: 50,
       storages: [
         { id: 'local', content: ['iso'] },
@@ -71,7 +89,10 @@ guests:
   web: { vmid: 101, nodes: [pve2], checks: [http: 'http://10.0.0.101/'] }
 `),
     );
-    this.stage = new Stage(world, { inventory });
+    this.stage = new Stage(world, { inventory: withMode(inventory, mode ?? 'default') });
+    this.#mode = mode;
+    // The backup has the rules from before this change.
+    if (mode !== undefined) this.stage.lab.setFirewall(101, 'policy_in: DROP');
     this.#hosts = layout === 'all nodes' ? nodes : [];
     this.#argv = isReadme(layout)
       ? readmeSetup().argv
@@ -133,13 +154,32 @@ guests:
   }
 
   calls(pattern: RegExp): number {
-    return this.stage.labs.calls.filter((call) => pattern.test(call)).length;
+    return this.stage.labs.calls.slice(this.#earlierCalls).filter((call) => pattern.test(call)).length;
+  }
+
+  /** Invariant 11. `hasOldRules`: the vmid belongs to a copy from the old backup, which has brought its firewall file. */
+  assertAttachedIntact(hasOldRules = false): void {
+    assert.deepEqual(this.stage.lab.attachedTo(101), [
+      'ben@pve has PVEVMUser',
+      'in pool family',
+      `firewall policy_in: ${hasOldRules ? 'ACCEPT' : 'DROP'}`,
+    ]);
+  }
+
+  async #awaitStandby(): Promise<void> {
+    await this.minutes(2);
+    assert.ok(
+      this.stage.labs.containers().some(({ vmid }) => vmid === 999_100_101),
+      'web has no standby',
+    );
+    this.#earlierCalls = this.stage.labs.calls.length;
   }
 
   async play(story: (home: this) => Promise<void>): Promise<void> {
     const { stage } = this;
     try {
       await this.minutes(1);
+      if (this.#mode === 'standby') await this.#awaitStandby();
       await story(this);
     } catch (error) {
       const log = stage.finish().split('\n').slice(-LOG_LINES).join('\n');

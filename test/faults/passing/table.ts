@@ -1,4 +1,7 @@
-/** The rows of passing-troubles.test.ts: a layout, an outage, the step at which a second trouble begins, and that trouble. */
+/**
+ * The rows of passing-troubles.test.ts: a layout, a mode, an outage, the step at which a second trouble begins, and
+ * that trouble.
+ */
 
 import type { Step } from '../../support/harness/steps.ts';
 import { TASK_ERRORS, type TaskVerb, type Wording } from '../../support/harness/task-errors.ts';
@@ -15,6 +18,22 @@ export const LAYOUTS = [
   'the README with a VM',
 ] as const;
 
+/** The documented settings that change how a guest moves, one at a time. */
+export const MODES = [
+  'default',
+  'same-vmid',
+  'restoreVia: shell',
+  'autostart: proxwarden',
+  'standby',
+] as const;
+export type Mode = (typeof MODES)[number];
+
+/** The other modes are played with the two kinds of guest, and two of them are for containers only. */
+export function hasMode(layout: Row['layout'], mode: Mode): boolean {
+  if (mode === 'default' || layout === 'a container') return true;
+  return layout === 'a VM' && mode !== 'same-vmid' && mode !== 'restoreVia: shell';
+}
+
 export const OUTAGES = { service: 'break web on pve1', node: 'kill pve1' } as const;
 
 const START = 'POST .nodes.pve2.\\w+.\\d+.status.start';
@@ -25,6 +44,13 @@ const CALLS = {
   start: START,
   verify: START,
 } as const;
+
+/** The call with which a step begins. From a failed node, a standby takes the place of the restore. */
+export function callOf({ mode, outage, step }: Pick<Row, 'mode' | 'outage' | 'step'>): string {
+  if (step !== 'restore') return CALLS[step];
+  if (mode === 'standby' && outage === 'node') return 'PUT .nodes.pve2.\\w+.999100101.config';
+  return mode === 'restoreVia: shell' ? 'pct restore \\d+ @pve2' : CALLS.restore;
+}
 
 const TROUBLE_MINUTES = 3;
 /** Longer than a repeated attempt may keep its guest stopped. */
@@ -64,6 +90,7 @@ const TASK_TROUBLES = {
 
 export interface Row {
   readonly layout: (typeof LAYOUTS)[number];
+  readonly mode: Mode;
   readonly outage: keyof typeof OUTAGES;
   readonly step: keyof typeof CALLS;
   readonly trouble: keyof typeof TROUBLES | keyof typeof TASK_TROUBLES;
@@ -85,7 +112,11 @@ function keysOf<Key extends string>(table: Readonly<Record<Key, unknown>>): Key[
   return Object.keys(table).filter((key): key is Key => key in table);
 }
 
-function canHappen({ layout, outage, step, trouble }: Row): boolean {
+function canHappen({ layout, mode, outage, step, trouble }: Row): boolean {
+  if (!hasMode(layout, mode)) return false;
+  if (step === 'restore' && mode === 'standby' && outage === 'node' && isTaskTrouble(trouble)) return false;
+  if (step === 'restore' && mode === 'restoreVia: shell' && trouble === 'one request is refused')
+    return false;
   if (outage === 'node' && (step === 'stop' || step === 'dump')) return false;
   // The README has no fence, so its owner confirms a node failure.
   if (isReadme(layout) && outage === 'node') return false;
@@ -99,26 +130,38 @@ function canHappen({ layout, outage, step, trouble }: Row): boolean {
 const ALL_TROUBLES = [...keysOf(TROUBLES), ...keysOf(TASK_TROUBLES)];
 
 export const ROWS: readonly Row[] = LAYOUTS.flatMap((layout) =>
-  keysOf(OUTAGES).flatMap((outage) =>
-    keysOf(CALLS).flatMap((step) => ALL_TROUBLES.map((trouble) => ({ layout, outage, step, trouble }))),
+  MODES.flatMap((mode) =>
+    keysOf(OUTAGES).flatMap((outage) =>
+      keysOf(CALLS).flatMap((step) =>
+        ALL_TROUBLES.map((trouble) => ({ layout, mode, outage, step, trouble })),
+      ),
+    ),
   ),
 ).filter(canHappen);
 
 /** A row that has found a fault, and only two with the README's polls, which cost several times as much. */
 const CHOSEN: readonly Row[] = [
-  { layout: 'a VM', outage: 'service', step: 'verify', trouble: 'the target reboots' },
-  { layout: 'the README', outage: 'service', step: 'restore', trouble: 'the task times out' },
+  { layout: 'a VM', mode: 'default', outage: 'service', step: 'verify', trouble: 'the target reboots' },
+  {
+    layout: 'the README',
+    mode: 'default',
+    outage: 'service',
+    step: 'restore',
+    trouble: 'the task times out',
+  },
   {
     layout: 'the README with a VM',
+    mode: 'default',
     outage: 'service',
     step: 'start',
     trouble: 'the task fails on the target',
   },
 ];
 
-/** Each trouble once, spread over the layouts and steps. */
+/** Each trouble once, spread over the layouts, modes and steps. Every other one has the default mode. */
 export const SAMPLE: readonly Row[] = ALL_TROUBLES.flatMap((trouble, index) => {
-  const rows = ROWS.filter((row) => row.trouble === trouble && !isReadme(row.layout));
+  const mode = index % 2 === 0 ? 'default' : MODES[1 + (((index - 1) / 2) % (MODES.length - 1))];
+  const rows = ROWS.filter((row) => row.trouble === trouble && row.mode === mode && !isReadme(row.layout));
   return CHOSEN.find((row) => row.trouble === trouble) ?? rows[(index * 17) % rows.length] ?? [];
 });
 
@@ -138,8 +181,8 @@ export function leavesLock({ layout, step, trouble }: Row): boolean {
   return isReadme(layout) && step === 'dump' && trouble === 'the target reboots';
 }
 
-export function nameOf({ layout, outage, step, trouble }: Row): string {
-  return `${layout}, ${outage}, ${step}: ${trouble}`;
+export function nameOf({ layout, mode, outage, step, trouble }: Row): string {
+  return `${layout}, ${mode}, ${outage}, ${step}: ${trouble}`;
 }
 
 /** The total time for which a guest on an online node may be stopped: the trouble, a pause after it, and the moves. */
@@ -149,11 +192,12 @@ export function maxStoppedMinutes(row: Row): number {
 }
 
 /** The steps that arm the row's trouble. The service needs ten seconds, so five after its start it is being verified. */
-export function armingSteps({ step, trouble }: Row): Step[] {
+export function armingSteps(row: Row): Step[] {
+  const { step, trouble } = row;
   if (isTaskTrouble(trouble)) return isTaskVerb(step) ? [failingTasks(step, TASK_TROUBLES[trouble])] : [];
   const [begin, end] = TROUBLES[trouble];
-  if (trouble === 'one request is refused') return [begin.replace('CALL', CALLS[step])];
-  const [when, delay] = [`before /${CALLS[step]}/: `, step === 'verify' ? 'in 5s: ' : ''];
+  if (trouble === 'one request is refused') return [begin.replace('CALL', callOf(row))];
+  const [when, delay] = [`before /${callOf(row)}/: `, step === 'verify' ? 'in 5s: ' : ''];
   return [when + delay + begin, ...(end === undefined ? [] : [`${when}in ${TROUBLE_MINUTES}m: ${end}`])];
 }
 

@@ -216,6 +216,15 @@ export class StagedLab extends Lab {
     return this.#spring('after', name, node) === 'lost' ? lost : result;
   }
 
+  /** A trap on `pct restore 101` can add an event, but not replace the result. */
+  override pct(node: string, args: readonly string[]): ReturnType<Lab['pct']> {
+    const name = `pct ${args.slice(0, 2).join(' ')}`;
+    this.#spring('before', name, node);
+    const run = super.pct(node, args);
+    this.#spring('after', name, node);
+    return run;
+  }
+
   /** Makes a call with all privileges. */
   async admin(method: string, path: string, fields: readonly string[]): Promise<string> {
     const node = /^\/nodes\/([^/]+)/.exec(path)?.[1] ?? this.quorateNode ?? '';
