@@ -1,18 +1,16 @@
 /**
  * For `same-vmid`: a root shell on a quorate node moves the original's config aside within the cluster file system
  * (docs/dev/proxmox.md, “Data loss hazards”), so that nothing can start the original and the copy can take its vmid. The
- * disks remain. A rollback moves the config back. The file name explains the file to operators, and lets a resumed
- * operation recognize it.
+ * disks remain. A rollback moves the config back, with its firewall file.
  */
 
 import { knownMacs, NO_MACS, macMismatch } from '../../decide/backups/identity.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { configMoveObstacles, RETIRED_CONFIG_DIRECTORY } from '../../decide/copies/same-vmid.ts';
+import { configMoveObstacles, moveBackCommand, movedPaths } from '../../decide/copies/same-vmid.ts';
 import { isFresh } from '../../decide/proof/evidence.ts';
-import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { lineageMatchesGuest, parseLineage } from '../../model/copies/lineage.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
-import type { Operation } from '../../model/operation.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { withGuestDetails } from '../../observe/cluster/view-details.ts';
 import { clusterView } from '../../observe/cluster/view.ts';
@@ -29,16 +27,6 @@ import { pollForEffect } from '../operation/read-back.ts';
 import { runShellCommand, shellNodes, shellOf } from '../operation/shell.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { proveOtherCopiesOff } from './prove-off.ts';
-
-/**
- * The paths of a config below /etc/pve, before and after the move: `CT101-of-web-epoch0-from-home-pve1-by-op-….conf`.
- */
-function configPaths(op: Operation, { cluster, node, vmid, epoch }: Copy): { from: string; to: string } {
-  return {
-    from: configPath(node, { vmid }),
-    to: `${RETIRED_CONFIG_DIRECTORY}/CT${vmid}-of-${op.container}-epoch${epoch}-from-${cluster}-${node}-by-${op.id}.conf`,
-  };
-}
 
 /** The path of the config that was moved aside, for messages. */
 export function movedConfigText({ op }: Pick<OperationContext, 'op'>): string {
@@ -78,7 +66,7 @@ export async function moveConfig(context: OperationContext, action: FailoverActi
       );
     if (!isFresh(proven.at, runtime.clock.now()))
       throw new BlockedError('the proof that the original is down expired before the config could be moved');
-    op.data.moved = { ...configPaths(op, from), sha1, askedAt: runtime.clock.now() };
+    op.data.moved = { ...movedPaths(op, from), sha1, askedAt: runtime.clock.now() };
     operations.save(op);
   }
   await moveAndVerify(context, action, api);
@@ -158,7 +146,7 @@ export async function moveConfigBack(
     throw new BlockedError(
       `vmid ${vmid} is in use on ${at}, so the config of ${op.container} stays in ${movedConfigText(context)}`,
       {
-        hint: `when the vmid is free, run \`mv ${movedConfigText(context)} /etc/pve/${moved.from}\` on any node`,
+        hint: `when the vmid is free, run \`${moveBackCommand(moved, vmid)}\` on any node`,
       },
     );
   operations.assertLease(op);
@@ -176,7 +164,7 @@ export async function moveConfigBack(
     if (error.outcome === 'not-sent')
       throw new BlockedError(
         `${messageOf(error)}; the config of ${op.container} stays in ${movedConfigText(context)}`,
-        { hint: `run \`mv ${movedConfigText(context)} /etc/pve/${moved.from}\` on any node`, cause: error },
+        { hint: `run \`${moveBackCommand(moved, vmid)}\` on any node`, cause: error },
       );
     cause = error;
   }
@@ -208,7 +196,7 @@ async function readConfigByShell(
       shell: shellOf(context, from.cluster, 'failover.identity: same-vmid'),
       nodes: await shellNodes(context, api, from),
       what: `reading the config of ${guestLabel(from)}`,
-      order: { kind: 'read-config', path: configPaths(op, from).from },
+      order: { kind: 'read-config', path: movedPaths(op, from).from },
     });
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);

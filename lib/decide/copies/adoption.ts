@@ -4,6 +4,7 @@ import { guestLabel, isSameKind, guestCommand } from '../../model/cluster/guest-
 import { detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
+import { missedFailoversIn, outdatedAt } from '../../model/cluster/outdated-view.ts';
 import { hasDrillLine } from '../../model/copies/drill.ts';
 import type { KnownGuest } from '../../model/copies/known-guest.ts';
 import { lineageMatchesGuest, parseLineage, type Lineage } from '../../model/copies/lineage.ts';
@@ -54,6 +55,21 @@ export function adoptionObstacle(input: AdoptionInput): Obstacle | null {
     unreadCopy(input, others) ??
     runningCopy(input, others) ??
     addressConflict(input, others)
+  );
+}
+
+/**
+ * Whether the guest has taken the vmid back from the current copy, whose node shows that it does not run. With
+ * `same-vmid`, an operator returns to an earlier copy by swapping their configs, which looks like an outdated database.
+ */
+export function hasTakenVmidBack({ observation, copies: { current }, place }: AdoptionInput): boolean {
+  if (current === null || !isSameVmid(current, place) || current.node === place.node) return false;
+  const view = observation.clusters[current.cluster];
+  const running = view?.nodes.find(({ name }) => name === current.node)?.netstat;
+  return (
+    outdatedAt(view, current)?.cause === 'lost' &&
+    missedFailoversIn(view).length === 0 &&
+    running?.includes(current.vmid) === false
   );
 }
 

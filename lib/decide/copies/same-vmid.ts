@@ -4,7 +4,7 @@
  */
 
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
+import { configPath, guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import { lineagesAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
@@ -17,6 +17,28 @@ import { parseCopyKey } from './names.ts';
 
 /** The directory below /etc/pve to which configs are moved. */
 export const RETIRED_CONFIG_DIRECTORY = 'proxwarden/retired';
+
+/** The paths of a config below /etc/pve, before and after it is moved aside. */
+export interface MovedPaths {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** The new name explains the file to operators: `CT101-of-web-epoch0-from-home-pve1-by-op-….conf`. */
+export function movedPaths(
+  op: { readonly id: string; readonly container: string },
+  { cluster, node, vmid, epoch }: Pick<Copy, 'cluster' | 'node' | 'vmid' | 'epoch'>,
+): MovedPaths {
+  return {
+    from: configPath(node, { vmid }),
+    to: `${RETIRED_CONFIG_DIRECTORY}/CT${vmid}-of-${op.container}-epoch${epoch}-from-${cluster}-${node}-by-${op.id}.conf`,
+  };
+}
+
+/** How an operator moves a config back. Its firewall file comes last, because releases before 0.10.0 saved none. */
+export function moveBackCommand({ from, to }: MovedPaths, vmid: number): string {
+  return `mv /etc/pve/${to} /etc/pve/${from} && mv /etc/pve/${to}.fw /etc/pve/firewall/${vmid}.fw`;
+}
 
 /**
  * Names the copy that has taken over this copy's vmid, according to its lineage line. The old config has then been

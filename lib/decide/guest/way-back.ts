@@ -3,16 +3,22 @@
 import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Situation } from '../../model/situation.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { DAY_MS, formatMoment } from '../../util/units.ts';
-import { adoptCommand } from '../copies/identity.ts';
+import { isSameVmid } from '../copies/clusters-and-vmids.ts';
+import { adoptCommand, type Place, type Subject } from '../copies/identity.ts';
+import { copyOfKey } from '../copies/names.ts';
 import { instanceNoteOf } from '../copies/peer-claim.ts';
+import { lineOf } from '../copies/recorded-copies.ts';
+import { moveBackCommand, movedPaths, type MovedPaths } from '../copies/same-vmid.ts';
 import type { Assessment } from '../decision-input.ts';
 import { damageAdvice } from '../gates/retry.ts';
 import { inactiveDiskStorage } from '../health/dead-disk.ts';
 import { startError } from '../in-place/in-place.ts';
+import { asidePaths } from '../leftovers/lost-disks.ts';
 
 /**
  * Whether a failover's copy has not passed its checks since it was created. A state that has never seen the guest
@@ -33,53 +39,92 @@ function lastWorkedAt(record: GuestState | undefined): number {
   return Math.max(record?.lastHealthyAt ?? 0, record?.uncountedHealthyAt ?? 0);
 }
 
+type Seen = Pick<Situation, 'observation' | 'state'>;
+
 /** The commands, and what they lose. Null: the copy has worked, or the one before it is not available. */
-export function wayBackAdvice(
-  { guest, verdict, copies: { current, superseded, problems, altered = [] } }: Assessment,
-  { observation, state }: Pick<Situation, 'observation' | 'state'>,
-): string | null {
+export function wayBackAdvice(assessment: Assessment, { observation, state }: Seen): string | null {
+  const { guest, verdict, copies } = assessment;
+  const { current } = copies;
   const record = state.containers[guest.name];
-  if (guest.mode !== 'protect' || current === null || problems.length > 0) return null;
+  if (guest.mode !== 'protect' || current === null || copies.problems.length > 0) return null;
   if (verdict.kind === 'healthy' || verdict.kind === 'inconclusive') return null;
   // The copy of a guest that was moved while it was stopped has had no chance to work.
   if (verdict.kind === 'stopped-by-hand' && record?.error == null) return null;
   if (!hasNeverWorked(record, current, observation.at)) return null;
-  // The attempts on other targets have not worked either. A copy that was adopted or reinstated is no attempt.
-  const [original] = superseded
-    .filter(({ epoch, since, was }) => epoch === 0 || was !== undefined || since <= lastWorkedAt(record))
-    .toSorted((a, b) => b.epoch - a.epoch);
-  const statusOf = (copy: Copy): string | undefined => {
-    const view = observation.clusters[copy.cluster];
-    return view?.quorate === true && isNodeOnline(view, copy.node) ? listedAt(view, copy)?.status : undefined;
-  };
-  if (original === undefined || altered.includes(original) || statusOf(original) !== 'stopped') return null;
-  if (statusOf(current) === undefined) return null;
-  // An original that cannot run is no way back.
-  if (
-    (inactiveDiskStorage(observation, original) ?? startError(detailOfCopy(observation, original))) !== null
-  )
-    return null;
-  // In a mutual pair, the other instance has yet to finish that failover.
-  if ([current, original].some((copy) => instanceNoteOf(observation, copy)?.operation === current.operation))
-    return null;
+  const status = statusOf(observation, current);
+  const aside = copyAside({ guest, observation, record }, current);
+  const original = aside ?? stoppedOriginal(assessment, current, { observation, state });
+  if (status === undefined || original === null) return null;
+  const onCopy = [
+    ...(status === 'stopped' ? [] : [guestCommand(current, 'stop')]),
+    ...(aside === null ? [] : swapCommands(current, aside)),
+  ];
   const steps = [
-    ...(statusOf(current) === 'stopped' ? [] : [`\`${guestCommand(current, 'stop')}\` on ${current.node}`]),
+    ...(onCopy.length === 0 ? [] : [`\`${onCopy.join(' && ')}\` on ${current.node}`]),
     adoptCommand(guest, original),
     `\`${guestCommand(original, 'start')}\` on ${original.node}`,
   ];
-  const loss = `what was written to ${guestLabel(current)} since ${formatMoment(current.since, observation.at)}`;
+  const nameOf = (copy: Place): string => `${guestLabel(copy)}${aside === null ? '' : ` on ${copy.node}`}`;
+  const loss = `what was written to ${nameOf(current)} since ${formatMoment(current.since, observation.at)}`;
   // The copy that does not start was made from the original, which may not start either.
   const damage =
     record?.undone?.repeats?.step === 'start'
       ? damageAdvice({ guest, record, observation, now: observation.at })
       : '';
-  return `to return to ${guestLabel(original)} with its data from before the failover, run ${steps.join(', then ')}. That gives up ${loss}${damage}`;
+  return `to return to ${nameOf(original)} with its data from before the failover, run ${steps.join(', then ')}. That gives up ${loss}${damage}`;
+}
+
+function isOnline({ clusters }: Observation, { cluster, node }: Place): boolean {
+  const view = clusters[cluster];
+  return view?.quorate === true && isNodeOnline(view, node);
+}
+
+function statusOf(observation: Observation, copy: Copy): string | undefined {
+  return isOnline(observation, copy) ? listedAt(observation.clusters[copy.cluster], copy)?.status : undefined;
+}
+
+/** The last copy that has worked, if it could run now. */
+function stoppedOriginal(
+  { guest, copies: { superseded, altered = [] } }: Assessment,
+  current: Copy,
+  { observation, state }: Seen,
+): Copy | null {
+  const workedAt = lastWorkedAt(state.containers[guest.name]);
+  // The attempts on other targets have not worked either. A copy that was adopted or reinstated is no attempt.
+  const [original] = superseded
+    .filter(({ epoch, since, was }) => epoch === 0 || was !== undefined || since <= workedAt)
+    .toSorted((a, b) => b.epoch - a.epoch);
+  if (original === undefined || altered.includes(original) || statusOf(observation, original) !== 'stopped')
+    return null;
+  const obstacle =
+    inactiveDiskStorage(observation, original) ?? startError(detailOfCopy(observation, original));
+  // In a mutual pair, the other instance has yet to finish that failover.
+  const isUnfinished = [current, original].some(
+    (copy) => instanceNoteOf(observation, copy)?.operation === current.operation,
+  );
+  return obstacle !== null || isUnfinished ? null : original;
+}
+
+/** With `same-vmid`, the copy whose config the failover has moved aside; null: there is none, or its node is offline. */
+function copyAside(subject: Subject & Pick<Seen, 'observation'>, current: Copy): (Place & MovedPaths) | null {
+  const line = lineOf(subject, current);
+  if (line === undefined || line.adopted !== undefined) return null;
+  const before = copyOfKey(line.supersedes, line.cluster);
+  if (before === null || !isSameVmid(before, current) || before.node === current.node) return null;
+  const paths = movedPaths({ id: line.operation, container: subject.guest.name }, before);
+  return isOnline(subject.observation, before) ? { ...before, ...paths } : null;
+}
+
+/** Deleting the copy would also delete the permissions and pool membership of the vmid. */
+function swapCommands(current: Copy, original: MovedPaths): string[] {
+  const { from, to } = asidePaths(current, current.since);
+  return [`mv /etc/pve/${from} /etc/pve/${to}`, moveBackCommand(original, current.vmid)];
 }
 
 /** The advice by guest. `busy`: the guests whose operation may still make their copy work. */
 export function waysBack(
   assessments: readonly Assessment[],
-  situation: Pick<Situation, 'observation' | 'state'>,
+  situation: Seen,
   busy: Pick<ReadonlySet<string>, 'has'>,
 ): Map<string, string> {
   return new Map(
