@@ -9,20 +9,23 @@ export const NAME_DIRECTORIES =
   "set PROXWARDEN_INVENTORY and PROXWARDEN_STATE in the runner's environment to the directories of the cron job";
 
 /**
- * The recent jobs that may poll one of these clusters. `isCertain`: the job polls all of them. A name alone does not
+ * The `jobs` that may poll one of these clusters. `isCertain`: the job polls all of them. A name alone does not
  * prove that, since many clusters are called `home`.
  */
 export function cronJobsOf(
   clusters: readonly Cluster[],
   runtime: Runtime,
-): (CronJob & { readonly isCertain: boolean })[] {
-  return recentCronJobs(runtime).flatMap((job) => {
+  jobs = recentCronJobs(runtime),
+): (CronJob & { readonly isCertain: boolean; readonly sharesEndpoint: boolean })[] {
+  return jobs.flatMap((job) => {
     const polled = job.inventory === null ? [] : clustersIn(job.inventory, runtime);
-    if (polled.length === 0 || clusters.length === 0) return { ...job, isCertain: false };
+    if (polled.length === 0 || clusters.length === 0)
+      return { ...job, isCertain: false, sharesEndpoint: false };
     const endpoints = new Set(polled.flatMap((cluster) => cluster.endpoints));
     const shared = clusters.filter((cluster) => cluster.endpoints.some((url) => endpoints.has(url)));
     const hasNamesake = clusters.some(({ name }) => polled.some((cluster) => cluster.name === name));
-    return shared.length > 0 || hasNamesake ? { ...job, isCertain: shared.length === clusters.length } : [];
+    const [isCertain, sharesEndpoint] = [shared.length === clusters.length, shared.length > 0];
+    return sharesEndpoint || hasNamesake ? { ...job, isCertain, sharesEndpoint } : [];
   });
 }
 

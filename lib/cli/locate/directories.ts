@@ -137,6 +137,15 @@ export function directoryArgs(flags: Readonly<Record<string, unknown>>): CommonA
   return { inventory, state, json: false, logLevel: 'info' };
 }
 
+/** The command that polls for this state. In another working copy, `check` would use the inventory there. */
+export function checkCommand({ inventory }: CommonArgs, { cwd }: Invocation): string {
+  const isElsewhere =
+    inventory !== undefined &&
+    hasInventory(cwd) &&
+    !isSameDir(resolve(cwd, inventory), join(cwd, 'inventory'));
+  return `proxwarden check${isElsewhere ? ` --inventory ${shellWord(inventory)}` : ''}`;
+}
+
 /** The flags that make another process use the same directories. */
 export function directoryFlags(args: CommonArgs, invocation: Invocation): string[] {
   return ['--inventory', inventoryPath(args, invocation), '--state', stateDir(args, invocation)];

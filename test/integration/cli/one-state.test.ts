@@ -1,8 +1,8 @@
 /** Invariant 22: what an operator types in any directory reaches a cron job that has neither a service nor --state. */
 
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { openState } from '../../../lib/state/store.ts';
@@ -75,6 +75,23 @@ const WATCH_JOURNALS: StoryStep = (stage) => {
   symlinkSync(stage.stateOf('a'), pathOf(stage, '~/state'));
 };
 
+/** Clones `~/repo`, and edits the new clone's inventory. */
+function clone(directory: string, edit = (text: string) => text): StoryStep {
+  return (stage) => {
+    const file = pathOf(stage, `${directory}/inventory/home.yaml`);
+    cpSync(pathOf(stage, '~/repo/inventory'), dirname(file), { recursive: true });
+    writeFileSync(file, edit(readFileSync(file, 'utf8')));
+  };
+}
+
+/** An operator's command in `~/change`, and whether it must follow the job in `~/repo`. */
+function follows(line: string, expected = true): StoryStep {
+  return async (stage) => {
+    const said = await run(stage, '~/change', line, SHELL);
+    assert.equal(/your cron job,\s+\S+repo\/inventory/.test(said), expected, `${line}: ${said}`);
+  };
+}
+
 /** Release 0.3.0 made no links. */
 const AS_BEFORE_UPGRADE: StoryStep = (stage) => rmSync(pathOf(stage, '~/.local'), { recursive: true });
 
@@ -107,6 +124,69 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
     paused('~/state', false),
     typed('~/repo/inventory', 'pause'),
     paused('~/state'),
+  ],
+  "a second clone shows and steers cron's runs, also after it has a state": [
+    cron('~'),
+    clone('~/change', (text) => text.replace('10.0.0.13', '10.0.0.14')),
+    follows('check --count', false),
+    'break web on pve1',
+    cron('~', { times: 2 }),
+    follows('status'),
+    'expect exit 3',
+    follows('maintenance web --for 1h'),
+    cron('~', { times: 5 }),
+    'expect no calls',
+    follows('pause'),
+    paused('~/state'),
+    paused('~/change/state', false),
+    ...['history', 'report', 'decide', 'notify status', 'standby list', 'ack web', 'unpause'].map((line) =>
+      follows(line),
+    ),
+    ...['failover web', 'failback web', 'cleanup web', 'reconcile', 'check-and-failover'].map((line) =>
+      follows(`${line} --dry-run`),
+    ),
+    ...['doctor', 'audit', 'drift', 'backup list', 'fence status'].map((line) => follows(line, false)),
+    follows('pause --inventory inventory', false),
+    paused('~/state', false),
+  ],
+  'in a second clone, an outdated status advises a poll of the inventory that it shows': [
+    cron('~'),
+    clone('~/change'),
+    'wait 10m',
+    follows('status'),
+    'expect exit 5',
+    async (stage) => {
+      const advised = /`proxwarden\s+(check[^`]*)`/.exec(await run(stage, '~/change', 'status', SHELL))?.[1];
+      await run(stage, '~/change', (advised ?? assert.fail()).replaceAll(/\s+/g, ' '), SHELL);
+    },
+    follows('status'),
+    'expect exit 0',
+  ],
+  'a clone with other endpoints, or of a job that has stopped, keeps its state and names the job': [
+    cron('~'),
+    clone('~/office', (text) => text.replaceAll('https://10.0.0.', 'https://10.0.5.')),
+    typed('~/office', 'pause', { warns: true }),
+    paused('~/office/state'),
+    paused('~/state', false),
+    clone('~/change'),
+    'wait 3h',
+    async (stage) =>
+      assert.match(await run(stage, '~/change', 'status', SHELL), /--inventory\s+\S+repo\/inventory/),
+  ],
+  'several jobs with the same endpoints are named, and none is chosen': [
+    cron('~'),
+    clone('~/second'),
+    clone('~/change'),
+    cron('~/second', { line: 'check-and-failover' }),
+    async (stage) =>
+      assert.match(
+        await run(stage, '~/change', 'pause', SHELL),
+        /^(?=.*repo\/inventory)(?=.*second\/inventory)/s,
+      ),
+    'expect exit 2',
+    typed('~/second', 'pause', { warns: true }),
+    paused('~/second/state'),
+    paused('~/state', false),
   ],
   "Ansible's inventory is no working copy": [
     cron('~'),
