@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { withMovedGuests } from '../../../lib/features/setup/decide/moved-guests.ts';
-import { buildDraft, clusterNameOf } from '../../../lib/features/setup/inventory/draft/build.ts';
+import { buildDraft, clusterNameOf, RUNS_CHECK } from '../../../lib/features/setup/inventory/draft/build.ts';
 import type {
   Draft,
   SurveyedCluster,
@@ -270,4 +270,9 @@ test('the priority follows the boot order, and guests without one come last', ()
 test('nodes are sorted, in whatever order the cluster lists them', () => {
   const nodes = ['pve10', 'pve2', 'pve1'].map((name) => ({ name, ip: null, online: true }));
   assert.deepEqual(draftOf({ ...SURVEYED, nodes }).nodes, ['pve1', 'pve2', 'pve10']);
+});
+
+test('guests with the same check share no YAML alias', () => {
+  const guests = [101, 102].map((vmid) => ({ ...GUEST, vmid, hostname: `vm${vmid}`, checks: [RUNS_CHECK] }));
+  assert.equal(textOf({ ...SURVEYED, guests, vmids: [101, 102] }).match(/^ +- runs: true/gm)?.length, 2);
 });
