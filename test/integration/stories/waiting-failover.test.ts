@@ -46,6 +46,13 @@ for (const argv of [LATEST, ['failover', '--node', 'pve1', '--backup', 'latest']
     await home.step(`run ${argv.join(' ')}`, 'expect exit 0');
     assert.deepEqual([home.node, home.hasLostData, home.calls(RESTORES)], ['pve2', false, 1]);
   });
+
+  story(`"${argv.join(' ')}" prints the result of the attempt at a terminal`, null, async (home) => {
+    home.stage.program = (start) =>
+      here(start.argv[0] === 'failover' ? { ...start, io: { ...start.io, tty: true } } : start);
+    await home.step(`run ${argv.join(' ')}`, 'expect exit 0');
+    assert.equal(home.stage.log.recent().match(/web is left as it is/g)?.length, 1);
+  });
 }
 
 story('a guest that recovers in the rollback is left alone', 1, async (home) => {
