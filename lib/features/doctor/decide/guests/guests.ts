@@ -222,7 +222,7 @@ function checkHealth(
         'only-runs',
         about,
         `${STATUS_ONLY_TEXT}; a hang would go unnoticed, and a failover would succeed as soon as the copy stays running`,
-        'add a port under checks, or install qemu-guest-agent in the guest and add agent: ping',
+        'add a port under checks, or install qemu-guest-agent in the guest, enable it in the VM options, and add agent: ping',
       ),
     );
   // In a lab all addresses are on this machine, and none of them outlives its guest.
