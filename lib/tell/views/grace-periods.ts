@@ -15,11 +15,13 @@ interface GraceInput {
   readonly nodes: readonly NodeRow[];
   /** Guests with a running operation. */
   readonly busy: ReadonlySet<string>;
+  /** A scheduled run will see the end of the grace period. */
+  readonly isScheduled: boolean;
   readonly now: number;
 }
 
 /** A headline and the next step for each such node. No alert covers this time, because the node may recover. */
-export function graceLines({ inventory, state, nodes, busy, now }: GraceInput): string[] {
+export function graceLines({ inventory, state, nodes, busy, isScheduled, now }: GraceInput): string[] {
   return nodes.flatMap(({ cluster, node, containers, ...row }) => {
     if (row.state !== 'offline' || row.maintenance !== null || row.power?.power === 'off') return [];
     const waiting = containers.flatMap(({ container }) => {
@@ -43,7 +45,7 @@ export function graceLines({ inventory, state, nodes, busy, now }: GraceInput): 
     );
     return [
       `${name} is offline; the grace period of ${listed(waiting.map(({ container }) => container))} ends ${ends} (nodeGrace)`,
-      `  → wait${failOver === null ? '' : `, or ${failOver.text}`}`,
+      `  → ${isScheduled ? 'wait' : 'run `proxwarden check-and-failover` after that time'}${failOver === null ? '' : `, or ${failOver.text}`}`,
     ];
   });
 }

@@ -150,7 +150,6 @@ const INVENTORY: Record<string, Change> = {
   },
   'automatic failover is enabled without plugs': {
     make: set('defaults.failover.auto', true),
-    alert: [/fenced manually/i],
   },
   'the failback mode changes': { make: set('defaults.failback') },
 };

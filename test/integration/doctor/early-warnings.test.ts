@@ -18,7 +18,11 @@ const certificate = (name: string): DoctorFinding => ({
 test('an early warning names its subject and the command, and groups certificates that expire together', () => {
   const findings = [certificate('pve1'), certificate('pve2')];
   assert.deepEqual(
-    earlyWarnings({ guests: {} }, { containers: {}, recentRuns: [] }, { consequences: [], findings }),
+    earlyWarnings(
+      { guests: {}, clusters: {} },
+      { containers: {}, recentRuns: [] },
+      { consequences: [], findings },
+    ),
     [
       {
         key: 'tls-expires home',

@@ -125,3 +125,22 @@ test('cron mails an invalid inventory every minute', () =>
     (stage) => stage.inventory('guests: ['),
     minutes(3, (mails) => assert.equal(mails.filter((mail) => mail.includes('home.yaml')).length, 3)),
   ]));
+
+test('cron mails no failure during a planned move, but one after it', () =>
+  playSteps(openHome(true), [
+    'default output',
+    minutes(1),
+    '1 times /POST .nodes.pve1.vzdump/ waits 20s',
+    'run failover web --planned --yes &',
+    async (stage) => {
+      await stage.clock.advance(10_000);
+      await stage.command(['check-and-failover', '--quiet']);
+      assert.doesNotMatch(stage.log.recent(), /unhealthy/);
+    },
+    'expect failures web 1',
+    'join',
+    'expect running web on pve2',
+    minutes(1),
+    'break web',
+    minutes(2, (mails) => assert.match(mails.join('\n'), /web: unhealthy \(1 of 3/)),
+  ]));
