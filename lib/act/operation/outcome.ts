@@ -19,7 +19,7 @@ export interface OperationOutcome {
   readonly cause?: string;
   /** The operator's next step. */
   readonly next?: string | undefined;
-  /** For `done`: the part of `text` that the operator may do later. */
+  /** For `done`: the part of `text` that is left for the operator: a repair, or an optional step. */
   readonly followUp?: string | undefined;
   readonly [INTERNAL]?: Arrival | undefined;
   /** The dangerous steps in `next`. */

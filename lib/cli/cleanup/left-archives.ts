@@ -1,19 +1,50 @@
 /**
- * With `backup.copy`, nothing prunes the archives of a guest that is gone or unprotected, or the released
- * archive of an original. `cleanup` names them.
+ * Names the backups that nothing prunes: those that a job has made of a deleted copy, and with `backup.copy` the archives
+ * of a guest that is gone or unprotected, and the released archive of an original.
  */
 
 import { nodeStoragesOf } from '../../decide/backups/keepers.ts';
 import { isCopiedOrOwn } from '../../decide/backups/notes.ts';
-import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
+import { clustersOf, isSameVmid, mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
+import { unprunedAdvice } from '../../decide/leftovers/unpruned-backups.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import { isKeptArchive } from '../../model/copies/kept-archive.ts';
+import type { Copy } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { readUnprunedBackups } from '../../observe/backups/deleted-copies.ts';
 import { orUnknown } from '../../util/errors.ts';
 import { sum } from '../../util/lists.ts';
 import { counted, shellWord } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
 import type { Session } from '../session.ts';
+
+/** `deleted`: the copies that have been deleted since the observation. */
+export async function unprunedLines(
+  { apis, state, signal }: Session,
+  guest: ProtectedGuest,
+  { clusters }: Observation,
+  deleted: readonly Copy[],
+): Promise<string[]> {
+  const lines: string[] = [];
+  for (const cluster of clustersOf(guest, undefined)) {
+    const [api, seen] = [apis.get(cluster), clusters[cluster]];
+    if (api === undefined || seen?.quorate !== true) continue;
+    const guests = seen.guests.filter(
+      ({ vmid }) => !deleted.some((old) => isSameVmid(old, { cluster, vmid })),
+    );
+    const jobs = (await orUnknown(api.inspect.backupJobs({ signal }), signal)) ?? [];
+    const search = { guests: [guest], state: state.read(), api, view: { ...seen, guests }, jobs, signal };
+    for (const found of await readUnprunedBackups(search)) {
+      // `leftArchiveLines` names these.
+      if (found.storage === guest.backup.copy?.from) continue;
+      const { text, fix, commands } = unprunedAdvice(found);
+      lines.push(`${guest.name}: ${text}; ${fix} \`${commands.join(' && ')}\``);
+    }
+  }
+  return lines;
+}
 
 /** One line for each storage that has some, with the command that deletes them. They may be a guest's last backups. */
 export async function leftArchiveLines({ inventory, apis, state, signal }: Session): Promise<string[]> {

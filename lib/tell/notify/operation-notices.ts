@@ -1,6 +1,7 @@
 /** Builds the notices for the start and the end of an operation. Pure. */
 
-import { arrivalOf } from '../../act/operation/end.ts';
+import { repairSteps } from '../../act/failover/vmid-advice.ts';
+import { arrivalOf, resultingCopy } from '../../act/operation/end.ts';
 import { failoverCost } from '../../decide/times/cost.ts';
 import { startedText } from '../../decide/times/estimates.ts';
 import type { Arrival, Event } from '../../model/events.ts';
@@ -19,6 +20,8 @@ export function noticesOfOperation(op: Operation): Notice[] {
       : [];
   const text =
     op.steps.findLast(({ note, result }) => note !== '' && result !== 'skipped')?.note ?? op.reason;
+  const copy = resultingCopy(op);
+  const repairs = op.action === null || copy === null ? [] : repairSteps(op.action, copy);
   const end =
     op.status === 'running'
       ? null
@@ -29,7 +32,7 @@ export function noticesOfOperation(op: Operation): Notice[] {
             ...arrivalOf(op),
             backupAt: op.data.backupAt,
             status: op.status,
-            [INTERNAL]: endingOf(op),
+            [INTERNAL]: { ...endingOf(op), followUp: repairs.join('; ') || undefined },
             text,
           },
           op.endedAt ?? op.createdAt,

@@ -196,7 +196,10 @@ export const RESULTS = {
     operation,
     status: z.literal('done').describe('Any other result is an error on stderr.'),
     text: z.string().describe('The result as text.'),
-    followUp: z.string().optional().describe('The part of `text` that an operator may do later.'),
+    followUp: z
+      .string()
+      .optional()
+      .describe('The part of `text` that is left for an operator: a repair, or an optional step.'),
     next,
     remedies,
     isDown: z.literal(true).optional().describe('The copy has passed its checks, and has stopped since.'),

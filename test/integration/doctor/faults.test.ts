@@ -103,6 +103,8 @@ describe('doctor reports notes, and faults that need a separate setup', () => {
       'backup-job-unguarded',
       // See stories/standby-upkeep.test.ts.
       'standby-archives',
+      // See stories/after-outage.test.ts.
+      'backups-of-deleted-copy',
       // See all-nodes/job-storages.test.ts.
       'backup-job-keeps-all',
       ...[...FAULTS, ...WORLDS].flatMap(([id, , ...also]) => [id, ...also]),

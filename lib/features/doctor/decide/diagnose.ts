@@ -18,7 +18,7 @@ import { checkFrequentJobs } from './backups/frequent-jobs.ts';
 import { checkLostAcls } from './backups/lost-acls.ts';
 import { checkReplicas } from './backups/replicas.ts';
 import { checkSharedDirectories } from './backups/shared-directory.ts';
-import { checkUnprunedJobs } from './backups/unpruned-jobs.ts';
+import { checkDeletedCopies, checkUnprunedJobs } from './backups/unpruned-jobs.ts';
 import { checkBootHold, hasBootRisk } from './cluster/boot-hold.ts';
 import { checkClusters } from './cluster/cluster.ts';
 import { checkEndpoints } from './cluster/endpoints.ts';
@@ -100,6 +100,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkBackups(context),
     ...checkArchiveSpace(context),
     ...checkUnprunedJobs(context),
+    ...checkDeletedCopies(context),
     ...checkBackupFrequency(context),
     ...checkFrequentJobs(context),
     ...checkBackupGaps(context),

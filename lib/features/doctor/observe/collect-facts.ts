@@ -11,6 +11,7 @@ import type { Cluster, Inventory } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import type { State } from '../../../model/state/state.ts';
 import { lastBackupResults } from '../../../observe/backups/backup-results.ts';
+import { readUnprunedBackups } from '../../../observe/backups/deleted-copies.ts';
 import { withGuestProbes, type GuestProbeApi } from '../../../observe/checks/guest-probes.ts';
 import { clusterView } from '../../../observe/cluster/view.ts';
 import { readFences } from '../../../observe/nodes/fences.ts';
@@ -132,7 +133,9 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
 }
 
 type Examination = Awaited<ReturnType<typeof readRunningGuests>> &
-  Pick<ClusterFacts, 'gaps' | 'standbyArchives' | 'heldLocks' | 'archives'> & { readonly view: ClusterView };
+  Pick<ClusterFacts, 'gaps' | 'standbyArchives' | 'unpruned' | 'heldLocks' | 'archives'> & {
+    readonly view: ClusterView;
+  };
 
 /** Makes the reads that need a cluster's view: fences, storage access, running guests, locks and archives. */
 async function examine(
@@ -160,13 +163,21 @@ async function examine(
   const gaps = readGaps(api, tested);
   // No failover depends on these reads, so their failure is no gap.
   const standbyArchives = await readStandbyArchives(input, api, tested, jobs ?? []);
-  return { view: tested, ...running, heldLocks, archives, standbyArchives, gaps };
+  const unpruned = await readUnprunedBackups({
+    guests: selected,
+    state,
+    api,
+    view: tested,
+    jobs: jobs ?? [],
+    signal,
+  });
+  return { view: tested, ...running, heldLocks, archives, standbyArchives, unpruned, gaps };
 }
 
 function withExamination(facts: ClusterFacts, examined?: Examination, api?: PveReads): ClusterFacts {
-  const { gaps, standbyArchives, heldLocks, archives } = examined ?? {};
+  const { gaps, standbyArchives, unpruned, heldLocks, archives } = examined ?? {};
   const unread = [...facts.unread, ...(examined?.unread ?? []), ...(api?.skipped() ?? [])];
-  return { ...facts, gaps, standbyArchives, heldLocks, archives, unread };
+  return { ...facts, gaps, standbyArchives, unpruned, heldLocks, archives, unread };
 }
 
 /** The facts of a cluster that can't be queried. */

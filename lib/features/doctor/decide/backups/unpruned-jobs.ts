@@ -1,12 +1,28 @@
-/** Finds the backup jobs that keep every archive on a system disk, which then runs full sooner or later. Pure. */
+/** Finds the backups that nothing prunes: those of deleted copies, and of jobs that keep all on a system disk. Pure. */
 
 import { SYSTEM_STORAGE } from '../../../../decide/backups/archive-space.ts';
 import { jobCommand } from '../../../../decide/backups/job-coverage.ts';
 import { sharesSpace } from '../../../../decide/backups/keepers.ts';
+import { unprunedAdvice } from '../../../../decide/leftovers/unpruned-backups.ts';
 import type { StorageView } from '../../../../model/cluster/storage.ts';
 import { finding, type DoctorContext } from '../context.ts';
 import type { DoctorFinding } from '../facts.ts';
 import { jobRetention } from './retention.ts';
+
+export function checkDeletedCopies({ clusters }: DoctorContext): DoctorFinding[] {
+  return clusters.flatMap(({ name: cluster, facts }) =>
+    (facts.unpruned ?? []).map((found) => {
+      const { text, fix, commands } = unprunedAdvice(found);
+      return finding(
+        'backups-of-deleted-copy',
+        { cluster, kind: 'container', name: found.container },
+        text,
+        fix,
+        commands,
+      );
+    }),
+  );
+}
 
 export function checkUnprunedJobs({ clusters }: DoctorContext): DoctorFinding[] {
   return clusters.flatMap(({ name, view, facts: { jobs, storages } }) =>
