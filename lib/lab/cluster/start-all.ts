@@ -2,7 +2,7 @@
 
 import { parseConfig, parseProperties } from '../guests/config.ts';
 import { KINDS } from '../guests/kind.ts';
-import { hasRelease, majorOf } from '../release.ts';
+import { hasRelease } from '../release.ts';
 import type { Task, Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { requestStart } from './ha-requests.ts';
@@ -55,7 +55,7 @@ function startAll(world: World, node: string): void {
         ...startupOf(values.get('startup') ?? ''),
       }))
       .toSorted((a, b) => a.order - b.order || a.vmid - b.vmid);
-    if (majorOf(world) >= 9) await removeStaleLocks(world, node, worker);
+    await removeStaleLocks(world, node, worker);
     const most = hasRelease(world, node, PARALLEL.since) ? PARALLEL.starts : 1;
     const starting = new Set<Task>();
     for (const [index, { vmid, outdated, order, upSeconds }] of wanted.entries()) {

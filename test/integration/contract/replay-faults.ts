@@ -122,6 +122,8 @@ export const midBackup: Part = {
   start: HUNG_START,
   world: {
     ...CLUSTER,
+    // The recorded node booted without `pve-guests`, which would have removed the backup's lock.
+    nodes: CLUSTER.nodes.map((node) => ({ ...node, onbootDelay: 86_400 })),
     throughputMiB: 5,
     storages: [LOCAL, SHARED],
     containers: [FIRST, container(102, 'pve2'), container(103, 'pve1')],

@@ -1,14 +1,11 @@
-/** Tests differences between Proxmox VE 9 and 8 in the lab that no recorded call shows. */
+/** Compares Proxmox VE 9 and 8 in the lab, where no recorded call does. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bench, list, record, WORLD } from '../../support/lab/world.ts';
 
-for (const [pve, removed] of [
-  [8, false],
-  [9, true],
-] as const)
-  test(`${pve}: the lock of a backup whose node failed ${removed ? 'is removed when the node returns' : 'stays'}`, async () => {
+for (const pve of [8, 9] as const)
+  test(`${pve}: the lock of a backup whose node failed is removed when the node returns`, async () => {
     const bench = new Bench({ world: { ...WORLD, pve, throughputMiB: 1 } });
     await bench.data('pve1', 'POST', '/nodes/pve1/vzdump', { vmid: 101, storage: 'nas' });
     await bench.clock.advance(2_000);
@@ -17,9 +14,9 @@ for (const [pve, removed] of [
     bench.lab.revive('pve1');
     await bench.clock.advance(60_000);
     const config = record(await bench.data('pve1', 'GET', '/nodes/pve1/lxc/101/config'));
-    assert.equal(config['lock'], removed ? undefined : 'backup');
+    assert.equal(config['lock'], undefined);
     const { status } = record(await bench.data('pve1', 'GET', '/nodes/pve1/lxc/101/status/current'));
-    assert.equal(status, removed ? 'running' : 'stopped');
+    assert.equal(status, 'running');
     const tasks = list(await bench.data('pve1', 'GET', '/nodes/pve1/tasks', { typefilter: 'startall' }));
     const log = list(
       await bench.data(
@@ -28,7 +25,7 @@ for (const [pve, removed] of [
         `/nodes/pve1/tasks/${encodeURIComponent(String(tasks[0]?.['upid']))}/log`,
       ),
     ).map((line) => line['t']);
-    assert.equal(log.includes("removed left over backup lock from '101'!"), removed, log.join('\n'));
+    assert.ok(log.includes("removed left over backup lock from '101'!"), log.join('\n'));
   });
 
 for (const [pve, seconds] of [

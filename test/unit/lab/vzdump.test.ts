@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Bench, list, record } from '../../support/lab/world.ts';
+import { Bench, list, record, WORLD } from '../../support/lab/world.ts';
 
 const NAS = { storage: 'nas', mode: 'stop', compress: 'zstd' } as const;
 
@@ -100,8 +100,9 @@ test('a full storage fails the job in its log, leaves no archive and no lock, an
   );
 });
 
-test('a node that fails during a backup leaves the lock, and a task with an unexpected status', async () => {
-  const bench = new Bench();
+test('a node that fails during a backup leaves a task with an unexpected status, and the lock until its guests start', async () => {
+  const nodes = WORLD.nodes.map((node) => ({ ...node, onbootDelay: 300 }));
+  const bench = new Bench({ world: { ...WORLD, nodes } });
   const upid = String(
     await bench.data('pve1', 'POST', '/nodes/pve1/vzdump', { ...NAS, mode: 'suspend', vmid: 101 }),
   );
@@ -115,7 +116,6 @@ test('a node that fails during a backup leaves the lock, and a task with an unex
   );
   assert.deepEqual([status['status'], status['exitstatus']], ['stopped', 'unexpected status']);
   assert.equal((await configOf(bench, 'pve1', 101, 'pve2'))['lock'], 'backup');
-  assert.ok(!bench.runs().includes('pve1/101'), 'a locked container must not be started');
   const next = await bench.task('pve1', 'POST', '/nodes/pve1/vzdump', { ...NAS, vmid: 101 });
   assert.match(next.log.join('\n'), /ERROR: Backup of VM 101 failed - CT is locked \(backup\)/);
 });
