@@ -47,6 +47,15 @@ const CAUSES: Readonly<Record<string, (mode: Mode) => readonly Step[]>> = {
     MOVE,
     'revive pve2',
   ],
+  'the target is cut off with a copy that fails its checks': () => [
+    'break web on pve2',
+    `after ${START}: in 30s: cut pve2`,
+    MOVE,
+    'cron 2',
+    'mend pve2',
+    // With a new vmid, the rollback has fenced that node.
+    'plug pve2 on',
+  ],
   'the copy of a failback fails its checks': () => [
     MOVE,
     'cron',

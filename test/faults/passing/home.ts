@@ -150,7 +150,8 @@ guests:
   get hasLostData(): boolean {
     // `calls` lacks a request that a node serves only after its run has ended.
     const isSource = /08[_:]00[_:]00/.test(this.record?.current?.source ?? '');
-    return isSource || this.calls(/^POST \S+\/(lxc|qemu) .*08[_:]00[_:]00/) > 0;
+    const isStandby = this.calls(/999100101.status.start/) > 0;
+    return isSource || isStandby || this.calls(/^POST \S+\/(lxc|qemu) .*08[_:]00[_:]00/) > 0;
   }
 
   calls(pattern: RegExp): number {

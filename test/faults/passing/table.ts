@@ -139,8 +139,22 @@ export const ROWS: readonly Row[] = LAYOUTS.flatMap((layout) =>
   ),
 ).filter(canHappen);
 
-/** A row that has found a fault, and only two with the README's polls, which cost several times as much. */
+/** Rows that have found a fault, and only two with the README's polls, which cost several times as much. */
 const CHOSEN: readonly Row[] = [
+  {
+    layout: 'a container',
+    mode: 'same-vmid',
+    outage: 'service',
+    step: 'verify',
+    trouble: "the target's cable is out",
+  },
+  {
+    layout: 'a container',
+    mode: 'standby',
+    outage: 'node',
+    step: 'restore',
+    trouble: 'the target loses quorum',
+  },
   { layout: 'a VM', mode: 'default', outage: 'service', step: 'verify', trouble: 'the target reboots' },
   {
     layout: 'the README',
