@@ -15,7 +15,20 @@ import { callOf, hasMode, MODES, type Mode } from './passing/table.ts';
 const MOVE = 'run failover web --planned --to pve2 --yes';
 const restoreOf = (mode: Mode, outage: 'service' | 'node' = 'service'): string =>
   `/${callOf({ mode, outage, step: 'restore' })}/`;
+const NO_START = `each start of 101 on pve2 fails with ${TASK_ERRORS.start.plain}`;
+const COPY_ASIDE = /SHELL move-config nodes.pve2/;
 const START = `/${callOf({ mode: 'default', outage: 'service', step: 'start' })}/`;
+
+/** With `same-vmid`, LXC's post-stop hook writes the copy's config again, just before or after that call. */
+function lateHook(when: 'before' | 'after', call: RegExp): Step {
+  return ({ lab, labs }) => {
+    let text = '';
+    const remember = (): undefined => void lab.editConfig(101, (config) => (text = config));
+    const write = (): undefined => void lab.writeConfig('nodes/pve2/lxc/101.conf', text);
+    labs.traps.push({ when: 'before', pattern: COPY_ASIDE, times: 1, spring: remember });
+    labs.traps.push({ when, pattern: call, times: 1, spring: write });
+  };
+}
 
 /** The steps until the cause has ended. */
 const CAUSES: Readonly<Record<string, (mode: Mode) => readonly Step[]>> = {
@@ -38,7 +51,13 @@ const CAUSES: Readonly<Record<string, (mode: Mode) => readonly Step[]>> = {
     MOVE,
     'revive pve2',
   ],
-  'the copy does not start': () => [`each start of 101 on pve2 fails with ${TASK_ERRORS.start.plain}`, MOVE],
+  'the copy does not start': () => [NO_START, MOVE],
+  'the config of a failed copy reappears at once': () => [NO_START, lateHook('after', COPY_ASIDE), MOVE],
+  'the config of a failed copy reappears late': () => [
+    NO_START,
+    lateHook('before', /SHELL move-config proxwarden/),
+    MOVE,
+  ],
   'the copy fails its checks': () => ['break web on pve2', MOVE],
   'the copy fails its checks while runs poll it': () => ['break web on pve2', `${MOVE} &`, 'cron 5', 'join'],
   'the target reboots with a copy that fails its checks': () => [
@@ -68,6 +87,7 @@ const ROWS = (['a container', 'a VM'] as const).flatMap((layout) =>
   MODES.filter((mode) => hasMode(layout, mode)).flatMap((mode) =>
     Object.entries(CAUSES)
       .filter(([cause]) => layout === 'a container' || cause !== 'the extraction fails')
+      .filter(([cause]) => mode === 'same-vmid' || !cause.includes('reappears'))
       .map(([cause, steps]) => ({ layout, mode, cause, steps, name: `${layout}, ${mode}: ${cause}` })),
   ),
 );

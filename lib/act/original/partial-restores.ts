@@ -109,9 +109,9 @@ async function setPartialRestoreAside(
 ): Promise<string> {
   const detail = await readCopy(context, await quorateApi(context, remains.cluster), remains);
   const restore = await ownRestoreStatus({ ...context, op }, remains, detail);
-  if (restore === null || restore === 'running')
+  if (detail === null || restore === null || restore === 'running')
     throw new BlockedError(`${copyName(remains)} has changed, or is still being restored`);
-  return setCopyAside(context, remains);
+  return setCopyAside(context, remains.cluster, detail);
 }
 
 /**

@@ -147,3 +147,10 @@ for (const [what, fault] of [
       await assertServes(home, 'pve1');
     },
   );
+
+story('a rollback names the disk of its copy, which the token cannot list', async (home) => {
+  await home.step('break web on pve2', 'run failover web --planned --to pve2 --yes');
+  const [, volid, node] = /`pvesm free (\S+)` on (pve\d)/.exec(home.stage.log.recent()) ?? [];
+  const disks = home.stage.lab.storages.disks.filter((disk) => disk.node === 'pve2');
+  assert.deepEqual([[volid], node], [disks.map((disk) => disk.volid), 'pve2']);
+});
