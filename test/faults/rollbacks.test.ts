@@ -17,6 +17,7 @@ const restoreOf = (mode: Mode, outage: 'service' | 'node' = 'service'): string =
   `/${callOf({ mode, outage, step: 'restore' })}/`;
 const NO_START = `each start of 101 on pve2 fails with ${TASK_ERRORS.start.plain}`;
 const COPY_ASIDE = /SHELL move-config nodes.pve2/;
+const CONFIG_BACK = /SHELL move-config proxwarden/;
 const START = `/${callOf({ mode: 'default', outage: 'service', step: 'start' })}/`;
 
 /** With `same-vmid`, LXC's post-stop hook writes the copy's config again, just before or after that call. */
@@ -52,12 +53,6 @@ const CAUSES: Readonly<Record<string, (mode: Mode) => readonly Step[]>> = {
     'revive pve2',
   ],
   'the copy does not start': () => [NO_START, MOVE],
-  'the config of a failed copy reappears at once': () => [NO_START, lateHook('after', COPY_ASIDE), MOVE],
-  'the config of a failed copy reappears late': () => [
-    NO_START,
-    lateHook('before', /SHELL move-config proxwarden/),
-    MOVE,
-  ],
   'the copy fails its checks': () => ['break web on pve2', MOVE],
   'the copy fails its checks while runs poll it': () => ['break web on pve2', `${MOVE} &`, 'cron 5', 'join'],
   'the target reboots with a copy that fails its checks': () => [
@@ -83,11 +78,28 @@ const CAUSES: Readonly<Record<string, (mode: Mode) => readonly Step[]>> = {
   ],
 };
 
+/** The causes that need a config to be moved. */
+const SAME_VMID_CAUSES: typeof CAUSES = {
+  'the config of a failed copy reappears at once': () => [NO_START, lateHook('after', COPY_ASIDE), MOVE],
+  'the config of a failed copy reappears late': () => [NO_START, lateHook('before', CONFIG_BACK), MOVE],
+  'the run dies after it has set the copy aside': () => [NO_START, `after ${COPY_ASIDE}: runner dies`, MOVE],
+  'the run dies after it has moved the config back': () => [
+    NO_START,
+    `after ${CONFIG_BACK}: runner dies`,
+    MOVE,
+  ],
+  'the shell fails while the copy is set aside': () => [NO_START, `1 times ${COPY_ASIDE} answers lost`, MOVE],
+  'the shell fails while the config is moved back': () => [
+    NO_START,
+    `1 times ${CONFIG_BACK} answers lost`,
+    MOVE,
+  ],
+};
+
 const ROWS = (['a container', 'a VM'] as const).flatMap((layout) =>
   MODES.filter((mode) => hasMode(layout, mode)).flatMap((mode) =>
-    Object.entries(CAUSES)
+    Object.entries({ ...CAUSES, ...(mode === 'same-vmid' ? SAME_VMID_CAUSES : {}) })
       .filter(([cause]) => layout === 'a container' || cause !== 'the extraction fails')
-      .filter(([cause]) => mode === 'same-vmid' || !cause.includes('reappears'))
       .map(([cause, steps]) => ({ layout, mode, cause, steps, name: `${layout}, ${mode}: ${cause}` })),
   ),
 );
