@@ -27,7 +27,10 @@ test('status warns and exits with 5 if the last run was minutes ago', async (t) 
   writeObservation(state, { ...world().observation, at: systemClock.now() });
   const stale = await status(12);
   assert.equal(stale.code, 5);
-  assert.match(stale.stderr, /warning: .* the last run was 12 min ago \(.*`proxwarden check` to poll now/);
+  assert.match(
+    stale.stderr,
+    /warning: .* the last run was 12 min ago \(.*`proxwarden check --count` to poll now/,
+  );
 });
 
 test('before the first run, status reports that and names the command to run', async (t) => {
