@@ -10,6 +10,7 @@ export const NTFY_TOPIC = 'pw-5f1c9a7e3b8d40269c7e1a3f5b9d8042';
 const Published = z.object({
   title: z.string(),
   message: z.string(),
+  priority: z.number().optional(),
   actions: z
     .array(
       z.strictObject({

@@ -11,21 +11,27 @@ import type { Release } from './programs.ts';
 import type { Stage } from './stage.ts';
 
 /** Update it after each release. */
-export const PREVIOUS = { version: '0.8.0', commit: 'ed9cf3f73' } as const;
+export const PREVIOUS = { version: '0.9.0', commit: '39f045b83' } as const;
 
 const Exports = z.object({
   main: z.custom<Release['main']>((value) => typeof value === 'function'),
   COMMANDS: z.custom<Release['COMMANDS']>((value) => typeof value === 'object'),
 });
 
+/** Writes the program's sources at that commit into `dir`. */
+export function extractSources(commit: string, dir: string): void {
+  const archive = join(dir, 'sources.tar');
+  execFileSync('git', ['archive', '-o', archive, commit, 'lib', 'scripts', 'package.json']);
+  execFileSync('tar', ['-xf', archive, '--no-same-owner', '-C', dir]);
+}
+
 /** Null: this clone lacks the commit. */
 export async function buildPreviousRelease(): Promise<Release | null> {
   if (spawnSync('git', ['cat-file', '-e', `${PREVIOUS.commit}^{commit}`]).status !== 0) return null;
   const dir = mkdtempSync(join(tmpdir(), 'proxwarden-previous-'));
   try {
-    const [sources, outfile] = [join(dir, 'sources.tar'), join(dir, 'previous.mjs')];
-    execFileSync('git', ['archive', '-o', sources, PREVIOUS.commit, 'lib', 'scripts', 'package.json']);
-    execFileSync('tar', ['-xf', sources, '--no-same-owner', '-C', dir]);
+    const outfile = join(dir, 'previous.mjs');
+    extractSources(PREVIOUS.commit, dir);
     await build({
       stdin: {
         contents:

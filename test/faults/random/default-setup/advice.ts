@@ -5,7 +5,7 @@ import type { Home, Received } from './home.ts';
 import { sharesState, isStandalone } from './setups.ts';
 import { atTerminal, onNode } from './terminal.ts';
 
-interface Advice {
+export interface Advice {
   readonly line: string;
   /** The node on which to run it, if the text names one. */
   readonly on: string | undefined;
@@ -19,7 +19,7 @@ const REPORT =
 /** `rebootGrace`, the five minutes of invariant 17, and time for the recovery. */
 const PATIENCE_MS = 25 * 60_000;
 
-function adviceIn(text: string, host = /Run proxwarden on (pve\d)/.exec(text)?.[1]): Advice[] {
+export function adviceIn(text: string, host = /Run proxwarden on (pve\d)/.exec(text)?.[1]): Advice[] {
   return [...text.matchAll(COMMAND)]
     .flatMap(([, before, lines = '', after]) =>
       lines

@@ -1,0 +1,112 @@
+/**
+ * Plays the same random stories (test/compare/) on a commit and on the working tree, and exits with 1 if one ends worse.
+ *   npm run compare                  against the last release
+ *   npm run compare -- OLD [NEW]     against the commit OLD; NEW replaces the working tree
+ * RUNS=60 plays fewer stories. SEED=12 plays one, and shows both timelines.
+ */
+
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { resolve } from 'node:path';
+import pLimit from 'p-limit';
+import { wrapLines } from '../../lib/tell/formats/wrap.ts';
+import { judge, VERDICTS, type Measure, type Result } from '../../test/compare/outcome.ts';
+import { CACHE, Side } from '../../test/compare/side.ts';
+import { describeStory, storyOf } from '../../test/compare/story.ts';
+import { PREVIOUS } from '../../test/support/harness/previous-release.ts';
+import { RUNS, SEED } from '../../test/support/switches.ts';
+
+const STORIES = 300;
+/** Each process needs seconds to optimize the program, but grows with each story. */
+const STORIES_PER_PROCESS = 50;
+
+const words = process.argv.slice(2);
+const refs = words.length === 0 ? [PREVIOUS.commit] : words;
+const problems: string[] = [];
+
+function commitOf(ref: string): string {
+  const args = ['rev-parse', '--verify', '--quiet', '--end-of-options', `${ref}^{commit}`];
+  const { status, stdout } = spawnSync('git', args, { encoding: 'utf8' });
+  if (status !== 0) problems.push(`this clone has no commit ${ref}; try \`git fetch --unshallow\``);
+  return stdout.trim();
+}
+
+function countOf(name: string, value: string): number {
+  if (!/^[1-9]\d{0,5}$/.test(value)) problems.push(`${name} must be a positive number, not ${value}`);
+  return Number(value);
+}
+
+const [oldCommit = '', newCommit = null] = refs.map(commitOf);
+const length = countOf('RUNS', RUNS ?? `${STORIES}`);
+const onlySeed = SEED === undefined ? undefined : countOf('SEED', SEED);
+if (refs.length > 2) problems.push('usage: npm run compare -- [OLD [NEW]]');
+if (problems.length > 0) {
+  console.error(problems.join('\n'));
+  process.exit(2);
+}
+const seeds = onlySeed === undefined ? Array.from({ length }, (_, n) => n + 1) : [onlySeed];
+
+/** Plays what the caches lack. The second side plays backward, which exposes what one story leaves for the next. */
+async function playAll(sides: readonly Side[], beyond: string): Promise<void> {
+  const batches = sides.flatMap((side, index) => {
+    const missing = (index === 0 ? seeds : seeds.toReversed()).filter((seed) => !side.results.has(seed));
+    const count = Math.ceil(missing.length / STORIES_PER_PROCESS);
+    return Array.from({ length: count }, (_, n) => ({
+      side,
+      own: missing.filter((_s, i) => i % count === n),
+    }));
+  });
+  let left = batches.flatMap(({ own }) => own).length;
+  const onResult = (): void => {
+    left -= 1;
+    if (process.stderr.isTTY) process.stderr.write(left === 0 ? '\r\x1b[K' : `\r${left} stories left\x1b[K`);
+  };
+  await pLimit(availableParallelism()).map(batches, ({ side, own }) => side.play(own, beyond, onResult));
+}
+
+/** Prints a story if it has become worse, or was asked for. Returns its verdict. */
+function report(seed: number, old: Result, next: Result): string {
+  const [before, after] = [old.outcome, next.outcome];
+  const print = (verdict: string, ...lines: string[]): string => {
+    const replay = SEED === undefined ? [`SEED=${seed} npm run compare -- ${refs.join(' ')}`] : [];
+    const details = [describeStory(storyOf(seed)), ...lines, ...replay].map((line) => `  ${line}`);
+    console.log(`${wrapLines([`seed ${seed}: ${verdict}`, ...details].join('\n'), 80, true)}\n`);
+    return verdict;
+  };
+  if (old.timeline !== undefined) console.log(`=== before\n${old.timeline}\n\n=== after\n${next.timeline}\n`);
+  if (typeof before === 'string' || typeof after === 'string')
+    return print(
+      'broken off',
+      ...(typeof before === 'string' ? [`before: ${before}`] : []),
+      ...(typeof after === 'string' ? [`after: ${after}`] : []),
+    );
+  const { verdict, worse, better } = judge(before, after);
+  if (worse.length === 0 && SEED === undefined) return verdict;
+  const changes = (label: string, keys: readonly Measure[]): string[] =>
+    keys.length === 0
+      ? []
+      : [`${label}: ${keys.map((key) => `${key} ${before[key]} → ${after[key]}`).join(', ')}`];
+  return print(verdict, ...changes('worse', worse), ...changes('better', better));
+}
+
+mkdirSync(CACHE, { recursive: true });
+const work = mkdtempSync(resolve(CACHE, 'work-'));
+try {
+  const beyond = resolve(work, 'beyond');
+  writeFileSync(beyond, '');
+  const [old, next] = await Promise.all([Side.build(oldCommit, work), Side.build(newCommit, work)]);
+  await playAll([old, next], beyond);
+  const verdicts = seeds.map((seed) => report(seed, old.resultOf(seed), next.resultOf(seed)));
+  const counts = [...VERDICTS, 'broken off'].map((kind) => [verdicts.filter((v) => v === kind).length, kind]);
+  const troubled = seeds.filter((seed) => storyOf(seed).trouble !== null);
+  const fired = troubled.filter((seed) => old.resultOf(seed).hasFired || next.resultOf(seed).hasFired);
+  console.log(counts.flatMap(([count, kind]) => (count === 0 ? [] : `${count} ${kind}`)).join(', '));
+  console.log(`${fired.length} of ${troubled.length} troubles met a recovery`);
+  const connections = readFileSync(beyond, 'utf8');
+  if (connections !== '') console.error(`stories have tried to reach beyond loopback:\n${connections}`);
+  process.exitCode =
+    verdicts.includes('worse') || verdicts.includes('broken off') || connections !== '' ? 1 : 0;
+} finally {
+  rmSync(work, { recursive: true, force: true });
+}

@@ -1,0 +1,102 @@
+/** One side of a comparison: the program of a commit or of the working tree, with the working tree's lab and stories. */
+
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { build, type Plugin } from 'esbuild';
+import { V8_FLAGS } from '../../scripts/dev/v8-flags.ts';
+import { YARGS_REPLACEMENTS } from '../../scripts/dev/yargs/replacements.mjs';
+import { extractSources } from '../support/harness/previous-release.ts';
+import { SEED } from '../support/switches.ts';
+import { Result } from './outcome.ts';
+
+export const CACHE = '.build/compare';
+
+/** Lets the harness run the commands of the sources in `dir`. */
+function commandsFrom(dir: string): Plugin {
+  return {
+    name: 'commands',
+    setup: (bundler) =>
+      bundler.onResolve({ filter: /\/(lib\/cli\/main|scripts\/commands)\.ts$/ }, ({ path, importer }) =>
+        relative('.', importer).startsWith('test/') ? { path: join(dir, path.replace(/^[./]+/, '')) } : null,
+      ),
+  };
+}
+
+export class Side {
+  /** By seed. */
+  readonly results = new Map<number, Result>();
+  readonly #worker: string;
+  readonly #cache: string;
+
+  /** `commit`: its full hash; null: the working tree. `work`: a temporary directory inside the clone. */
+  static async build(commit: string | null, work: string): Promise<Side> {
+    const dir = mkdtempSync(resolve(work, 'side-'));
+    const outfile = join(dir, 'worker.mjs');
+    if (commit !== null) extractSources(commit, dir);
+    const { metafile } = await build({
+      entryPoints: ['test/compare/worker.ts'],
+      outfile,
+      metafile: true,
+      logLevel: 'error',
+      bundle: true,
+      platform: 'node',
+      format: 'esm',
+      target: 'node20',
+      ...YARGS_REPLACEMENTS,
+      plugins: [...YARGS_REPLACEMENTS.plugins, ...(commit === null ? [] : [commandsFrom(dir)])],
+      define: { PROXWARDEN_VERSION: '"test"', PROXWARDEN_BUILD: '"test"' },
+      banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
+    });
+    // A commit's results stay valid while only the program changes.
+    const matters = commit === null ? /^(test|lib|scripts)\// : /^(test|lib\/lab)\//;
+    const hash = createHash('sha256').update(commit ?? '');
+    for (const file of ['package-lock.json', ...Object.keys(metafile.inputs).filter((f) => matters.test(f))])
+      hash.update(readFileSync(file));
+    mkdirSync(CACHE, { recursive: true });
+    return new Side(outfile, join(CACHE, `${hash.digest('hex').slice(0, 16)}.jsonl`));
+  }
+
+  private constructor(worker: string, cache: string) {
+    this.#worker = worker;
+    this.#cache = cache;
+    // The cache has no timelines.
+    if (SEED !== undefined || !existsSync(cache)) return;
+    // An interrupted run may have left half a line.
+    for (const line of readFileSync(cache, 'utf8').split('\n'))
+      if (/^\{"seed.*(true|false)\}$/.test(line)) this.#add(line);
+  }
+
+  resultOf(seed: number): Result {
+    return this.results.get(seed) ?? assert.fail(`seed ${seed} was not played`);
+  }
+
+  #add(line: string): void {
+    const result = Result.parse(JSON.parse(line));
+    this.results.set(result.seed, result);
+  }
+
+  /** Plays those seeds in one process. `beyond`: the file in which it records connections beyond loopback. */
+  async play(seeds: readonly number[], beyond: string, onResult: () => void): Promise<void> {
+    const worker = spawn(process.execPath, [...V8_FLAGS, this.#worker, ...seeds.map(String)], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+      env: { ...process.env, TZ: 'UTC', PROXWARDEN_BEYOND: beyond },
+    });
+    const closed = once(worker, 'close');
+    for await (const line of createInterface({ input: worker.stdout })) {
+      this.#add(line);
+      if (SEED === undefined) appendFileSync(this.#cache, `\n${line}`);
+      onResult();
+    }
+    await closed;
+    // A crash ends only the story in which it happens.
+    const [seed, ...rest] = seeds.filter((each) => !this.results.has(each));
+    if (seed === undefined) return;
+    this.results.set(seed, { seed, outcome: `its process ended with ${worker.exitCode}`, hasFired: false });
+    if (rest.length > 0) await this.play(rest, beyond, onResult);
+  }
+}
