@@ -10,7 +10,7 @@ import { explainPveError } from './http/error-explanations.ts';
 import { isUnknownNode } from './http/failure.ts';
 import { missingPrivilegeText } from './http/messages.ts';
 import { isSuccessStatus } from './replies/guest.ts';
-import { rootCauseLine, failureLine, leftoverSnapshotAdvice } from './replies/task-log.ts';
+import { hookscriptOutput, rootCauseLine, failureLine, leftoverSnapshotAdvice } from './replies/task-log.ts';
 import { parseUpid } from './replies/upid.ts';
 
 /**
@@ -228,6 +228,8 @@ function explainFailure(name: string, line: string, log: readonly string[], user
     return `${short} (no space left on device)`;
   if (log.some((each) => /premature end|Unexpected EOF in archive/.test(each)))
     return `the archive is truncated or damaged (${short}); choose another backup`;
+  const output = hookscriptOutput(line, log);
+  if (output !== null) return `${short} (last output: ${output})`;
   return explainPveError(rootCauseLine(line, log) ?? short, name);
 }
 

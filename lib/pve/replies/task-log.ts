@@ -1,5 +1,7 @@
 /** Interprets a task's log, above all the line that explains its failure. Pure. */
 
+import { plainText } from '../../util/text.ts';
+
 /** The text of a line without its prefix; null: it is a Perl trace, or empty. */
 function errorIn(line: string, prefix: string): string | null {
   const text = line.slice(prefix.length).trim();
@@ -50,6 +52,14 @@ export function rootCauseLine(decisive: string, log: readonly string[]): string 
     .map((line) => line.replace(/^INFO:\s*/, '').trim());
   const ofQemu = isQemu ? lines.find((line) => QEMU_ERROR.test(line)) : undefined;
   return ofQemu ?? lines.find((line) => ERROR_WORDS.test(line) && !SECONDARY_ERRORS.test(line)) ?? null;
+}
+
+/** The last line of a hookscript that has refused. It is the owner's own text, so it may lack any word for an error. */
+export function hookscriptOutput(decisive: string, log: readonly string[]): string | null {
+  if (!/hookscript error .* failed: exit code \d+$/.test(decisive)) return null;
+  const end = log.findIndex((line) => line.includes('hookscript error '));
+  const last = log.slice(0, end < 0 ? undefined : end).findLast((line) => line.trim() !== '');
+  return last === undefined ? null : plainText(last, 200);
 }
 
 /**

@@ -228,6 +228,8 @@ test('the decisive line is the last ERROR', () => {
 /** Logs as users have posted them: the cause is above the line that reports the failure. */
 const failed = (code: number): string =>
   `command 'set -o pipefail && lxc-usernsexec -m u:0:100000:65536 -m g:0:100000:65536 -- tar cpf - --totals' failed: exit code ${code}`;
+const HOOKSCRIPT_ERROR =
+  "TASK ERROR: hookscript error for 101 on pre-start: command '/var/lib/vz/snippets/hook.sh 101 pre-start' failed: exit code 1";
 const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
   [
     'the share is not writable',
@@ -311,6 +313,16 @@ const causes: readonly (readonly [string, RegExp, readonly string[]])[] = [
     'no other line gives a cause',
     /failed: exit code 2$/,
     ['INFO: creating archive', `TASK ERROR: unable to restore CT 101 - ${failed(2)}`],
+  ],
+  [
+    'the last output of a hookscript, which has no word for an error',
+    /hookscript error for 101 on pre-start: .* \(last output: the NAS is asleep\)$/,
+    ['error count: 0', 'the NAS is asleep', '', HOOKSCRIPT_ERROR],
+  ],
+  [
+    'a hookscript without output',
+    /hookscript error for 101 on pre-start: .*exit code 1$/,
+    [HOOKSCRIPT_ERROR],
   ],
 ];
 for (const [what, says, log] of causes)
