@@ -22,6 +22,8 @@ export interface RestoreIssue {
   readonly severity: 'blocks' | 'loses' | 'tight';
   /** The `acceptLoss` name of the data that no backup contains, if that is the problem. */
   readonly omits?: string;
+  /** A storage lacks free space. */
+  readonly cause?: 'space';
 }
 
 /** Why a node can't take the copy. */
@@ -29,7 +31,7 @@ export type Blocker = Pick<RestoreIssue, 'what' | 'fix'> & {
   /** The obstacle will clear with time. */
   readonly waits?: true;
   /** Selects the advice when no node has a `fix`. */
-  readonly cause?: 'current-node' | 'offline' | 'backup-storage' | 'vmid-taken';
+  readonly cause?: 'current-node' | 'offline' | 'backup-storage' | 'vmid-taken' | 'space';
 };
 
 /** Token privileges that only some restores need; null: not read. */

@@ -87,17 +87,20 @@ export function restoreContentOf({ backup, current, observation, diskUsed }: Pla
  * disks.
  */
 export function requiredBytesOn(cluster: string, storage: StorageView, input: PlacementInput): number {
-  const { config, observation, over = null } = input;
+  const { config, observation, over = null, unused = [] } = input;
   const need = requiredDiskBytes(
     storage,
     layoutOn(input, { cluster, node: storage.node }).guest.failover,
     config,
     restoreContentOf(input),
   );
-  const old = over?.node === storage.node ? detailOfCopy(observation, over) : undefined;
-  // On LVM, a container's new disks are created before the old ones are deleted.
-  if (old === undefined || (storage.type === 'lvm' && old.type !== 'qemu')) return need;
-  const freed = old.config.mounts.filter(({ source }) => source.startsWith(`${storage.storage}:`));
+  // On LVM, a container's new disks are created before those that it overwrites are deleted.
+  const isOverwritten = over !== null && (storage.type !== 'lvm' || over.type === 'qemu');
+  const freed = (isOverwritten ? [over, ...unused] : unused)
+    .flatMap((old) =>
+      old.node === storage.node ? (detailOfCopy(observation, old)?.config.mounts ?? []) : [],
+    )
+    .filter(({ source }) => source.startsWith(`${storage.storage}:`));
   return Math.max(
     freed.reduce((rest, { bytes }) => rest - (bytes || Infinity), need),
     0,

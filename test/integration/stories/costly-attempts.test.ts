@@ -1,0 +1,220 @@
+/** Invariants 5 and 26 for guests of real size: what failed attempts and rolled-back moves cost, and what they leave. */
+
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import * as z from 'zod';
+import { MINUTE_MS } from '../../../lib/util/units.ts';
+import { TimedHome, type Layout } from '../../compare/home.ts';
+import { Meter } from '../../compare/meter.ts';
+import { Owner } from '../../compare/owner.ts';
+import type { Trouble } from '../../compare/story.ts';
+import { disturb } from '../../compare/troubles.ts';
+import { arm } from '../../support/harness/armed.ts';
+import { LOG_LINES } from '../../support/switches.ts';
+
+const Decided = z.object({ decisions: z.tuple([z.object({ why: z.string() })]) });
+
+class Play extends TimedHome {
+  readonly owner = new Owner(this, 60);
+  readonly meter = new Meter(this);
+  readonly #gigabytes: number;
+
+  constructor(layout: Partial<Layout>) {
+    super({ setup: 'cron', nodes: 2, isVm: false, gigabytes: 2, room: 10, ...layout });
+    this.#gigabytes = layout.gigabytes ?? 2;
+  }
+
+  get record() {
+    return this.stage.machines.state(this.home.hosts[0] ?? '').containers['web'];
+  }
+
+  get copies(): number[] {
+    return this.stage.labs.containers().flatMap(({ vmid }) => (vmid === 101 ? [] : vmid));
+  }
+
+  trouble(kind: Trouble['kind'], minutes: number, more: Partial<Trouble> = {}): void {
+    const trouble = { kind, from: 0, minutes, isLate: false, isInEachOutage: false, ...more };
+    const where = kind === 'backup' ? 'all' : 'others';
+    const fire = arm(`each ${kind} fails`);
+    disturb(this, { trouble: { ...trouble, where }, source: 'pve1', gigabytes: this.#gigabytes, fire });
+  }
+
+  async minutes(count: number, isDone = (): boolean => false): Promise<void> {
+    for (const end = this.now + count * MINUTE_MS; this.now < end && !isDone();) await this.tick(end);
+  }
+
+  /** The service is down on any node until then, and works for an hour afterward. */
+  async passingOutage(minutes: number): Promise<void> {
+    await this.home.step('break web');
+    await this.minutes(minutes, () => this.record?.error != null && !this.isBusy);
+    await this.home.step('fix web');
+    await this.minutes(70);
+  }
+}
+
+function story(title: string, layout: Partial<Layout>, steps: (play: Play) => Promise<void>): void {
+  test(title, async () => {
+    const play = new Play(layout);
+    try {
+      await play.setUp();
+      await play.minutes(2);
+      await steps(play);
+    } catch (error) {
+      const log = play.stage.finish().split('\n').slice(-LOG_LINES).join('\n');
+      throw new Error(`${String(error)}\n${log}`, { cause: error });
+    } finally {
+      play.killRuns();
+      play.stage.close();
+    }
+  });
+}
+
+for (const hasAttempts of [false, true])
+  story(
+    `rolled-back moves count toward maxPerDay${hasAttempts ? ', also between failed attempts' : ''}`,
+    { room: 3, nodes: 3 },
+    async (play) => {
+      const file = join(play.stage.folder, 'inventory', 'home.yaml');
+      play.stage.inventory(readFileSync(file, 'utf8').replace('pve2, pve3, pve1', 'pve2, pve1'));
+      for (let n = 0; n < 3; n += 1) {
+        if (hasAttempts && n === 1) play.trouble('restore', 8);
+        await play.passingOutage(25);
+      }
+      assert.deepEqual([play.copies.length, play.record?.autoFailovers.length], [2, 2]);
+      await play.home.step('kill pve1');
+      await play.minutes(4);
+      await play.owner.type('proxwarden failover --node pve1');
+      assert.ok(play.isUp);
+    },
+  );
+
+story(
+  'a move counts whose target fails after its copy has run',
+  { nodes: 3, setup: 'plugs' },
+  async (play) => {
+    await play.home.step('break web', 'after /POST .nodes.pve2.lxc.\\d+.status.start/: in 20s: kill pve2');
+    await play.minutes(
+      25,
+      () => play.record?.lastFailoverAt != null || play.record?.undone != null || play.record?.error != null,
+    );
+    assert.equal(play.record?.autoFailovers.length, 1);
+  },
+);
+
+story('attempts whose restores fail leave the moves of the day', {}, async (play) => {
+  for (let n = 0; n < 2; n += 1) {
+    play.trouble('restore', 10);
+    await play.passingOutage(9);
+  }
+  assert.deepEqual(play.record?.autoFailovers, []);
+  await play.home.step('break web on pve1');
+  await play.minutes(15, () => play.isUp);
+  assert.ok(play.isUp);
+});
+
+for (const [kind, gigabytes] of [
+  ['backup', 40],
+  ['restore', 20],
+] as const)
+  story(`${gigabytes} GB recover after two ${kind}s that fail late`, { gigabytes }, async (play) => {
+    play.trouble(kind, 22, { isLate: true });
+    await play.home.step('break web on pve1');
+    await play.minutes(50, () => play.isUp);
+    assert.ok(play.isUp);
+    assert.equal(play.stage.labs.calls.filter((call) => call.includes('/pve1/vzdump')).length, 3);
+  });
+
+story('a lasting trouble keeps 55 GB stopped for at most 30 min', { gigabytes: 55 }, async (play) => {
+  play.trouble('restore', Infinity);
+  await play.home.step('break web');
+  await play.minutes(62);
+  play.meter.read();
+  assert.ok(play.meter.stoppedMinutes <= 30, `${play.meter.stoppedMinutes} min`);
+  assert.notEqual(play.record?.error, null);
+});
+
+/** Every start on pve2 fails, until the attempts have ended. */
+async function failStarts(play: Play): Promise<void> {
+  play.trouble('start', 27);
+  await play.home.step('break web on pve1');
+  await play.minutes(27);
+  assert.equal(play.copies.length, 1);
+}
+
+for (const [room, isVm] of [
+  [1, true],
+  [2, false],
+] as const)
+  story(
+    `copies that never ran leave a pool for ${room} to the advised failover`,
+    { gigabytes: 10, room, isVm },
+    async (play) => {
+      await failStarts(play);
+      if (isVm) await play.owner.type('proxwarden ack web');
+      assert.equal((await play.owner.type('proxwarden failover web')).code, 0);
+      assert.deepEqual([play.isUp, play.copies.length], [true, 1]);
+    },
+  );
+
+story(
+  'a copy that the owner has changed is kept, and named in a refusal for space',
+  { gigabytes: 10, room: 1 },
+  async (play) => {
+    await failStarts(play);
+    const [vmid] = play.copies;
+    await play.home.step(`snapshot mine of ${vmid}`);
+    const stops = play.stage.labs.calls.filter((call) => call.includes('/shutdown')).length;
+    const { code, output } = await play.owner.type('proxwarden failover web');
+    assert.notEqual(code, 0);
+    assert.deepEqual(play.copies, [vmid]);
+    assert.equal(play.stage.labs.calls.filter((call) => call.includes('/shutdown')).length, stops);
+    assert.ok(output.includes(`\`pct destroy ${vmid}\``), output);
+  },
+);
+
+story(
+  'a copy that has run is kept, and named in a refusal for space',
+  { gigabytes: 10, room: 1 },
+  async (play) => {
+    await play.home.step('break web');
+    await play.minutes(25, () => play.record?.error != null);
+    const { code, output } = await play.owner.type('proxwarden failover web');
+    assert.deepEqual([code, play.copies], [4, [1000101]]);
+    assert.ok(output.includes('`pct destroy 1000101`'), output);
+  },
+);
+
+for (const command of ['failover web', 'failover --node pve1'])
+  story(
+    `${command} does not wait for the attempt of a dead node without quorum`,
+    { setup: 'init', gigabytes: 40 },
+    async (play) => {
+      await play.home.step('break web on pve1');
+      await play.minutes(15, () => play.stage.lab.busyNodes.length > 0);
+      await play.home.step('kill pve1');
+      await play.minutes(4);
+      await play.owner.type(`proxwarden ${command}`);
+      assert.ok(
+        play.owner.refusedAfterMinutes <= 1,
+        `it refuses after ${play.owner.refusedAfterMinutes} min`,
+      );
+    },
+  );
+
+story(
+  'after a rollback, the decision shows the longer of the grace period and the pause',
+  {},
+  async (play) => {
+    const { stage } = play;
+    const reason = async (): Promise<string> => {
+      for (let n = 0; n < 3; n += 1) await play.home.step('wait 10s', 'run check --count');
+      return Decided.parse(await stage.json(['decide', 'web'])).decisions[0].why;
+    };
+    await play.home.step('break web on pve1', `each start of 101 on pve2 fails with no bridge`);
+    assert.match(await reason(), /^grace: /);
+    await play.minutes(20, () => play.record?.undone != null);
+    assert.match(await reason(), /^retry: .*next attempt in [23] min/);
+  },
+);
