@@ -9,6 +9,7 @@ import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';
 import { advice } from '../../model/remedy.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, pass } from '../gate.ts';
+import { neededGuestGate } from '../gates/needed-guest.ts';
 import { whyStopIsUnknown } from '../gates/unread-tasks.ts';
 import { isGuestStoppedManually, manualStopReason } from '../health/manual-stop.ts';
 import { hungNodeAdvice } from '../nodes/prove-off.ts';
@@ -45,6 +46,8 @@ function onlineSourceGate(input: GuestCase, view: ClusterView, current: Copy): G
   const where = `${guestLabel(current)} on ${current.node}`;
   const unread = whyStopCannotBeProven(view, current) ?? whyStopIsUnknown(view, current);
   if (unread !== null) return fail('source', unread, checkApiAdvice(current.node));
+  const needed = neededGuestGate(input);
+  if (needed !== null) return needed;
   if (sourceStoppedBy(input, view, current) !== undefined)
     return pass('source', `${where} is stopped; it will be backed up, and its copy kept stopped`);
   if (request?.mode === 'by-hand' && verdict.kind === 'healthy')

@@ -1,0 +1,43 @@
+/** Forbids the stop of a guest without which ProxWarden could not start it again (invariant 11). Pure. */
+
+import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { isNodeOnline } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Copy, Gate } from '../../model/decision.ts';
+import type { GuestCase } from '../decision-input.ts';
+import { fail } from '../gate.ts';
+
+/** Why this host needs a running copy; null: no need is known. Only a MAC address counts as evidence. */
+export function whyHostNeeds(observation: Observation, copy: Copy): string | null {
+  const { host, clusters } = observation;
+  const [view, detail] = [clusters[copy.cluster], detailOfCopy(observation, copy)];
+  if (host === undefined || view === undefined || detail?.status !== 'running') return null;
+  if (!isNodeOnline(view, copy.node)) return null;
+  if (detail.macs.some((mac) => host.macs.includes(mac))) return 'ProxWarden runs in it';
+  const isGateway = detail.macs.some((mac) => mac === host.gateways[copy.cluster]);
+  return isGateway ? 'ProxWarden reaches the nodes only through it' : null;
+}
+
+/** Its advice is what Proxmox VE can do without this host. */
+export function neededGuestGate({ guest, copies: { current }, observation, request }: GuestCase): Gate | null {
+  const why = current && whyHostNeeds(observation, current);
+  if (current === null || why === null) return null;
+  const target = [...(request?.to === undefined ? [] : [request.to]), ...guest.nodes].find(
+    ({ cluster, node }) => cluster === current.cluster && node !== current.node,
+  );
+  const how = current.type === 'qemu' ? '--online --with-local-disks' : '--restart';
+  const run = (verb: string, options?: string): string =>
+    `run \`${guestCommand(current, verb, options)}\` on ${current.node}`;
+  const steps = [
+    ...(request?.mode === 'planned' ? [] : [`to restart it, ${run('reboot')}`]),
+    target === undefined
+      ? 'to move it, run ProxWarden on a host that does not need it'
+      : `to move it, ${run('migrate', `${target.node} ${how}`)}`,
+  ];
+  return fail(
+    'source',
+    `${guestLabel(current)} is not stopped because ${why}, and could not start it again`,
+    steps.join('; '),
+  );
+}

@@ -1,0 +1,35 @@
+/** Reads which machines this host needs in order to reach the nodes. A copy keeps the MAC addresses of its guest. */
+
+import { outageFailoverReason } from '../decide/health/outages.ts';
+import type { Observation } from '../model/cluster/observation.ts';
+import type { Runtime } from '../model/runtime.ts';
+import { hostIn } from '../util/url.ts';
+import type { ObserveInput } from './input.ts';
+
+/** Adds `host` if a running guest may be stopped next. The nodes have just responded, so the kernel knows the gateway. */
+export async function withHostMacs(
+  { inventory, runtime, state, focus }: ObserveInput,
+  observation: Observation,
+): Promise<Observation> {
+  const { probes, clusters } = observation;
+  const isFailing =
+    Object.values(probes).some((results) => results.some(({ ok }) => !ok)) ||
+    Object.values(state.containers).some((record) => outageFailoverReason(record) !== null);
+  const views = Object.values(clusters).filter(({ details }) => details.some((d) => d.status === 'running'));
+  if (views.length === 0 || (focus === undefined && !isFailing)) return observation;
+  const gateways = await Promise.all(
+    views.map(async ({ cluster }) => {
+      const endpoints = inventory.clusters[cluster]?.endpoints ?? [];
+      const [mac, ...others] = await Promise.all(endpoints.map((url) => gatewayMac(runtime, hostIn(url))));
+      return mac != null && others.every((other) => other === mac) ? [[cluster, mac] as const] : [];
+    }),
+  );
+  const macs = (await runtime.machine?.())?.macs ?? [];
+  return { ...observation, host: { macs, gateways: Object.fromEntries(gateways.flat()) } };
+}
+
+/** Null: it is unknown, or the host needs no gateway. */
+async function gatewayMac(runtime: Runtime, host: string): Promise<string | null> {
+  const gateway = (await runtime.route?.(host))?.gateway ?? null;
+  return gateway === null ? null : ((await runtime.route?.(gateway))?.mac ?? null);
+}
