@@ -20,7 +20,12 @@ export function whyHostNeeds(observation: Observation, copy: Copy): string | nul
 }
 
 /** Its advice is what Proxmox VE can do without this host. */
-export function neededGuestGate({ guest, copies: { current }, observation, request }: GuestCase): Gate | null {
+export function neededGuestGate({
+  guest,
+  copies: { current },
+  observation,
+  request,
+}: GuestCase): Gate | null {
   const why = current && whyHostNeeds(observation, current);
   if (current === null || why === null) return null;
   const target = [...(request?.to === undefined ? [] : [request.to]), ...guest.nodes].find(

@@ -54,7 +54,8 @@ for (const [need, [home, ...setup]] of Object.entries(NEEDS))
         'run failover web',
         'expect exit 4',
         wasNeverStopped,
-        ({ mails }) => assert.ok(mails.some(({ text }) => text.includes(`\`${program} reboot 101\` on pve1`))),
+        ({ mails }) =>
+          assert.ok(mails.some(({ text }) => text.includes(`\`${program} reboot 101\` on pve1`))),
       ]));
 
     test(`a dry run and the audit predict that ${need} (${kind}) is not moved`, () =>
