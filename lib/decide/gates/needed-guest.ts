@@ -5,6 +5,7 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Gate } from '../../model/decision.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail } from '../gate.ts';
 
@@ -40,9 +41,10 @@ export function neededGuestGate({
       ? 'to move it, run ProxWarden on a host that does not need it'
       : `to move it, ${run('migrate', `${target.node} ${how}`)}`,
   ];
-  return fail(
+  const gate = fail(
     'source',
     `${guestLabel(current)} is not stopped because ${why}, and could not start it again`,
     steps.join('; '),
   );
+  return { ...gate, [INTERNAL]: { isNeeded: true } };
 }

@@ -37,9 +37,7 @@ function wasNeverStopped({ labs }: Stage): void {
   );
 }
 
-const Audit = z.object({
-  consequences: z.array(z.object({ event: z.string(), outcome: z.string() })),
-});
+const Audit = z.object({ risks: z.array(z.object({ fix: z.string().nullable() })) });
 
 for (const [need, [home, ...setup]] of Object.entries(NEEDS))
   for (const kind of KINDS) {
@@ -69,8 +67,8 @@ for (const [need, [home, ...setup]] of Object.entries(NEEDS))
         'expect exit 4',
         wasNeverStopped,
         async (stage) => {
-          const { consequences } = Audit.parse(await stage.json(['audit']));
-          assert.equal(consequences.find(({ event }) => event === 'service-dies')?.outcome, 'blocked');
+          const { risks } = Audit.parse(await stage.json(['audit']));
+          assert.ok(risks.some(({ fix }) => fix?.includes(`${program} reboot 101`)));
         },
       ]));
   }

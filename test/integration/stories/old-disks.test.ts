@@ -46,6 +46,7 @@ for (const command of ['failback web', 'failback --node pve1'])
             [volid],
           );
           const path = `/nodes/pve1/storage/local/content/${encodeURIComponent(volid)}`;
+          stage.rules.destroyed({ vmid: 101, node: 'pve1' });
           await stage.run(stage.lab.admin('DELETE', path, []));
         },
         'wait 20s',
