@@ -10,7 +10,7 @@ import { shellWord } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 
-/** Adds those disks to a refusal for space. If none can be listed, its advice names `reconcile --disks`. */
+/** Adds those disks to a refusal for space. If they cannot be listed, it says how to list them. */
 export async function withOldDisks(
   context: ActContext,
   decision: Decision,
@@ -20,15 +20,17 @@ export async function withOldDisks(
   const full = gate?.[INTERNAL]?.lacksSpace ?? [];
   if (gate === undefined || full.length === 0 || guest?.failover.identity !== 'same-vmid') return decision;
   const inventory = { ...context.inventory, guests: { [guest.name]: guest } };
-  const { disks } = await readOldDisks({ ...context, ...seen, inventory });
+  const { disks, problems } = await readOldDisks({ ...context, ...seen, inventory });
   const steps = disks
     .filter(({ volume }) => full.includes(`${guest.cluster}/${volume.node}`))
     .map(
       ({ volume: { volid, node, size } }) =>
         `${volid} (${formatSize(size)}) is left from an earlier copy; if you do not need its data, run \`pvesm free ${shellWord(volid)}\` on ${node}`,
     );
-  if (steps.length === 0) return decision;
-  const advised = withRemedy(gate, `${steps.join('; ')}. Otherwise ${gate.flip}`);
+  const advised = withRemedy(
+    gate,
+    steps.length > 0 ? `${steps.join('; ')}. Otherwise ${gate.flip}` : [gate.flip, ...problems].join('; '),
+  );
   const gates = decision.gates.map((other) => (other === gate ? advised : other));
   return stopAt(decision, 'blocked', advised, gates);
 }

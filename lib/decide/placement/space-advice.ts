@@ -16,7 +16,7 @@ export function withOldCopiesNamed(input: GuestCase, placement: Placement): Plac
 
 function oldCopiesAdvice({ guest, copies, verdict }: GuestCase, node: string): string | null {
   if (guest.failover.identity === 'same-vmid')
-    return '`proxwarden reconcile --disks` lists the disks that earlier copies have left';
+    return '`proxwarden reconcile --disks` lists the disks that earlier copies have left, and `pvesm free VOLID` on their node deletes one';
   // A deletion of the original would also delete its permissions, and a failback replaces it.
   const old = copies.superseded.filter((copy) => nodeKey(copy) === node && copy.vmid !== guest.vmid);
   const [first] = old;

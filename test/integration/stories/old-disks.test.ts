@@ -55,14 +55,14 @@ for (const command of ['failback web', 'failback --node pve1'])
       ],
     ));
 
-test('a token that cannot list the disk is referred to the command that explains this', () =>
+test('a token that cannot list the disk is referred to the command that can', () =>
   afterMove(
     100_000,
     [],
     [
       'run failback web --yes',
       'expect exit 4',
-      ({ log }) => assert.ok(log.recent().includes('`proxwarden reconcile --disks`')),
+      ({ log }) => assert.ok(log.recent().includes('`pvesm list local --vmid 101`')),
     ],
   ));
 
