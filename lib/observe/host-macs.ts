@@ -3,8 +3,12 @@
 import { outageFailoverReason } from '../decide/health/outages.ts';
 import type { Observation } from '../model/cluster/observation.ts';
 import type { Runtime } from '../model/runtime.ts';
+import { isInNetwork } from '../util/address.ts';
 import { hostIn } from '../util/url.ts';
 import type { ObserveInput } from './input.ts';
+
+/** Tailscale and similar networks route these addresses in a separate table, so the main one's gateway says nothing. */
+const OVERLAY_NETWORK = '100.64.0.0/10';
 
 /** Adds `host` if a running guest may be stopped next. The nodes have just responded, so the kernel knows the gateway. */
 export async function withHostMacs(
@@ -30,6 +34,7 @@ export async function withHostMacs(
 
 /** Null: it is unknown, or the host needs no gateway. */
 async function gatewayMac(runtime: Runtime, host: string): Promise<string | null> {
-  const gateway = (await runtime.route?.(host))?.gateway ?? null;
-  return gateway === null ? null : ((await runtime.route?.(gateway))?.mac ?? null);
+  const { address = null, gateway = null } = (await runtime.route?.(host)) ?? {};
+  if (gateway === null || isInNetwork(address ?? '', OVERLAY_NETWORK)) return null;
+  return (await runtime.route?.(gateway))?.mac ?? null;
 }

@@ -11,12 +11,12 @@ const WEB_MAC = macOf(101).toUpperCase();
 const GATEWAY = '10.0.5.1';
 
 /** This host reaches those addresses through a gateway with that MAC address. */
-function routed(mac: string | null, hosts = /./): StoryStep {
+function routed(mac: string | null, hosts = /./, address?: string): StoryStep {
   return (stage) => {
     const { program } = stage;
     const route = (host: string) =>
       Promise.resolve({
-        address: host,
+        address: address ?? host,
         nameServers: [],
         mac: host === GATEWAY ? mac : null,
         gateway: host !== GATEWAY && hosts.test(host) ? GATEWAY : null,
@@ -88,6 +88,7 @@ test('a gateway with repeated outages is not moved while it is healthy', () =>
 for (const [name, route] of Object.entries({
   'whose MAC address is unknown': routed(null),
   'with a shared virtual MAC address': routed('00:00:5E:00:01:01'),
+  'that an overlay network bypasses': routed(WEB_MAC, /./, '100.101.0.11'),
   'to only some endpoints': routed(WEB_MAC, /\.11$/),
 }))
   test(`a gateway ${name} prevents nothing`, () =>
