@@ -6,6 +6,7 @@ import type { Decision } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { State } from '../../model/state/state.ts';
 import { readOldDisks } from '../../observe/cluster/old-disks.ts';
+import { orUnknown } from '../../util/errors.ts';
 import { shellWord } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -20,7 +21,9 @@ export async function withOldDisks(
   const full = gate?.[INTERNAL]?.lacksSpace ?? [];
   if (gate === undefined || full.length === 0 || guest?.failover.identity !== 'same-vmid') return decision;
   const inventory = { ...context.inventory, guests: { [guest.name]: guest } };
-  const { disks, problems } = await readOldDisks({ ...context, ...seen, inventory });
+  // A failed read only costs this advice.
+  const { disks = [], problems = [] } =
+    (await orUnknown(readOldDisks({ ...context, ...seen, inventory }), context.signal)) ?? {};
   const steps = disks
     .filter(({ volume }) => full.includes(`${guest.cluster}/${volume.node}`))
     .map(

@@ -66,6 +66,17 @@ test('a token that cannot list the disk is referred to the command that can', ()
     ],
   ));
 
+test('a failed read for that advice leaves the refusal', () =>
+  afterMove(
+    100_000,
+    ['VM.Config.Disk'],
+    [
+      '9 times /GET .cluster.replication/ answers 500 no such luck',
+      'run failback web --yes',
+      'expect exit 4',
+    ],
+  ));
+
 test('with space for both, the failback leaves the old disk', () =>
   afterMove(
     200_000,
