@@ -56,6 +56,8 @@ export function wayBackAdvice(assessment: Assessment, { observation, state }: Se
   const original = aside ?? stoppedOriginal(assessment, current, { observation, state });
   if (status === undefined || original === null) return null;
   const onCopy = [
+    // The file has another name if the guest was renamed since.
+    ...(aside === null ? [] : [`ls /etc/pve/${aside.to}`]),
     ...(status === 'stopped' ? [] : [guestCommand(current, 'stop')]),
     ...(aside === null ? [] : swapCommands(current, aside)),
   ];

@@ -1,6 +1,7 @@
 /** With `same-vmid`, the original's config is aside. If its copy never works, the advice leads back to it. */
 
 import assert from 'node:assert/strict';
+import { dirname } from 'node:path';
 import { test } from 'node:test';
 import { Unattended } from '../../faults/passing/home.ts';
 import { ONLY } from '../../support/switches.ts';
@@ -25,7 +26,10 @@ async function runAsPrinted(
 ): Promise<void> {
   const [, from, to] = /^mv \/etc\/pve\/(\S+) \/etc\/pve\/(\S+)$/.exec(line) ?? [];
   const [, verb, vmid] = /^pct (start|stop) (\d+)$/.exec(line) ?? [];
-  if (from !== undefined && to !== undefined) home.stage.lab.moveFile(from, to);
+  const [, listed] = /^ls \/etc\/pve\/(\S+)$/.exec(line) ?? [];
+  if (listed !== undefined)
+    assert.ok(home.stage.lab.files(dirname(listed)).some((file) => listed.endsWith(file)));
+  else if (from !== undefined && to !== undefined) home.stage.lab.moveFile(from, to);
   else if (verb === undefined) await home.step(line.replace(/^proxwarden /, 'run '), 'expect exit 0');
   // After the adoption, a scheduled run may be the first to start the guest.
   else if (verb === 'stop' || home.stage.labs.running().length === 0)
