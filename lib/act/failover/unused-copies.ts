@@ -2,9 +2,9 @@
 
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
-import { unusedCopies } from '../../decide/copies/never-ran.ts';
-import { whyNotRemovable, type LeftoverInput } from '../../decide/leftovers/cleanup.ts';
+import type { LeftoverInput } from '../../decide/leftovers/cleanup.ts';
 import { whyIrreplaceable } from '../../decide/leftovers/unique-data.ts';
+import { isBackInThisOutage, unusedCopies } from '../../decide/leftovers/unused-copies.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Copy, FailoverAction } from '../../model/decision.ts';
@@ -13,9 +13,10 @@ import type { StepRecord } from '../../model/operation.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { waitingFor } from '../../util/waits.ts';
-import { removeCopy } from '../copy/remove.ts';
+import { removeCopy, type CopyRemoval } from '../copy/remove.ts';
 import { readContents } from '../copy/unique-data.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { setConfig } from '../operation/read-back.ts';
 import { runStep, type OperationContext } from '../operation/steps.ts';
 
 /** pvestatd reports the free space of a storage every ten seconds. */
@@ -25,9 +26,8 @@ const STATISTICS_MS = 15_000;
 export async function removeUnusedCopies(context: OperationContext, action: FailoverAction): Promise<void> {
   const { op, state } = context;
   const { from, sourceAlive, volid, target, alternatives } = action;
-  const healthyAt = state.read().containers[op.container]?.lastHealthyAt ?? 0;
-  // Only an original that has taken its place back in this outage can have left one.
-  if (!sourceAlive || volid !== null || from.was === undefined || healthyAt > from.since) return;
+  if (!sourceAlive || volid !== null || !isBackInThisOutage(from, state.read().containers[op.container]))
+    return;
   for (const place of [target, ...alternatives])
     await runStep(context, {
       name: `remove unused copy on ${place.node}`,
@@ -38,10 +38,11 @@ export async function removeUnusedCopies(context: OperationContext, action: Fail
 async function remove(context: OperationContext, record: StepRecord, place: Target): Promise<StepNote> {
   const { runtime, signal } = context;
   try {
-    const copy = (await observeCopies(context)).unused.find((each) => nodeKey(each) === nodeKey(place));
+    const copy = unusedCopies(await observeCopies(context)).find((each) => nodeKey(each) === nodeKey(place));
     if (copy === undefined) return { note: `${place.node} has no copy that never ran`, result: 'skipped' };
-    const release = async (): Promise<string | null> => {
+    const release: CopyRemoval['release'] = async (detail, api) => {
       const why = await whyKept(context, copy);
+      if (why === null && detail.protection) await setConfig(context, api, detail, { protection: false });
       return why && `${guestLabel(copy)} is kept: ${why}`;
     };
     const instead = await removeCopy(context, record, { copy, release });
@@ -57,22 +58,16 @@ async function remove(context: OperationContext, record: StepRecord, place: Targ
 /** Applies the rules of `cleanup` for one copy to fresh reads. */
 async function whyKept(context: OperationContext, copy: Copy): Promise<string | null> {
   const seen = await observeCopies(context);
-  if (!seen.unused.some((each) => isSameLocation(each, copy))) return 'it may have run';
+  if (!unusedCopies(seen).some((each) => isSameLocation(each, copy)))
+    return 'it has changed, or may have run';
   const contents = await readContents(context, seen, copy, { isOverwrite: false });
-  return (
-    whyNotRemovable(seen, copy) ??
-    ('obstacle' in contents ? contents.obstacle : whyIrreplaceable(contents.unique))
-  );
+  return 'obstacle' in contents ? contents.obstacle : whyIrreplaceable(contents.unique);
 }
 
-async function observeCopies(
-  context: OperationContext,
-): Promise<LeftoverInput & { readonly unused: Copy[] }> {
+async function observeCopies(context: OperationContext): Promise<LeftoverInput> {
   const { guest, inventory, runtime } = context;
   const observation = await observeGuestFresh(context, guest);
   const state = context.state.read();
-  const record = state.containers[guest.name];
-  const copies = copiesOf(guest, observation, record);
-  const unused = unusedCopies({ guest, observation, record }, copies);
-  return { guest, copies, observation, inventory, state, now: runtime.clock.now(), unused };
+  const copies = copiesOf(guest, observation, state.containers[guest.name]);
+  return { guest, copies, observation, inventory, state, now: runtime.clock.now() };
 }

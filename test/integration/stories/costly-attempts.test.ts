@@ -148,9 +148,10 @@ for (const [room, isVm] of [
   [2, false],
 ] as const)
   story(
-    `copies that never ran leave a pool for ${room} to the advised failover`,
+    `copies that never ran leave a pool for ${room} to the advised failover${isVm ? '' : ', also if protected'}`,
     { gigabytes: 10, room, isVm },
     async (play) => {
+      if (!isVm) await play.home.step('api PUT /nodes/pve1/lxc/101/config protection=1');
       await failStarts(play);
       if (isVm) await play.owner.type('proxwarden ack web');
       assert.equal((await play.owner.type('proxwarden failover web')).code, 0);
@@ -183,6 +184,25 @@ story(
     const { code, output } = await play.owner.type('proxwarden failover web');
     assert.deepEqual([code, play.copies], [4, [1000101]]);
     assert.ok(output.includes('`pct destroy 1000101`'), output);
+    await play.home.step('fix web');
+    await play.minutes(10);
+    const planned = await play.owner.type('proxwarden failover web --planned');
+    assert.ok(planned.output.includes('`proxwarden cleanup web --now --vmid 1000101`'), planned.output);
+  },
+);
+
+story(
+  'a node with free space comes before one whose unused copy may have to stay',
+  { gigabytes: 10, room: 1, nodes: 3 },
+  async (play) => {
+    const file = join(play.stage.folder, 'inventory', 'home.yaml');
+    const inventory = readFileSync(file, 'utf8');
+    play.stage.inventory(inventory.replace('pve2, pve3, pve1', 'pve2, pve1'));
+    await failStarts(play);
+    play.stage.inventory(inventory);
+    await play.home.step(`snapshot mine of ${play.copies[0]}`);
+    assert.equal((await play.owner.type('proxwarden failover web')).code, 0);
+    assert.equal(play.meter.place.node, 'pve3');
   },
 );
 
