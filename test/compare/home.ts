@@ -133,8 +133,7 @@ export class TimedHome {
     const isNewMinute = now % MINUTE_MS === 0 && minute !== this.#polledMinute;
     if (isNewMinute && now >= this.noRunsUntil && minute % this.#minutesBetweenRuns === 0) {
       this.#polledMinute = minute;
-      // One run acts for all nodes, and the others keep their own records current.
-      for (const host of this.home.hosts.slice(0, minute % 10 === 0 ? undefined : 1)) {
+      for (const host of this.home.hosts) {
         stage.who = host;
         stage.background(['check-and-failover', host === 'a' ? '--quiet' : '--detach']);
         await stage.clock.advance(0);
