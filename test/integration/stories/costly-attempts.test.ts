@@ -206,6 +206,23 @@ story(
   },
 );
 
+story('after failed starts, the advised ack allows another move', {}, async (play) => {
+  await failStarts(play);
+  assert.notEqual(play.record?.error, null);
+  await play.owner.type('proxwarden ack web');
+  await play.minutes(15, () => play.isUp);
+  assert.ok(play.isUp);
+});
+
+story('an ack without a repair allows only two more moves', {}, async (play) => {
+  await play.home.step('break web on pve1', 'each start of 101 on pve2 fails with no bridge');
+  await play.minutes(30, () => play.record?.error != null);
+  await play.owner.type('proxwarden ack web');
+  await play.minutes(45);
+  assert.equal(play.stage.labs.calls.filter((call) => call.includes('/pve1/vzdump')).length, 4);
+  assert.equal(play.copies.length, 1);
+});
+
 for (const command of ['failover web', 'failover --node pve1'])
   story(
     `${command} does not wait for the attempt of a dead node without quorum`,
