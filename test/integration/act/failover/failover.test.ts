@@ -249,11 +249,15 @@ test('a failover that was killed before its restore and is no longer needed does
   const decision = await bench.decide();
   const op = await bench.run(beginOperation(bench.context, { guest: bench.guest, decision }));
   const { operations, state } = bench.context;
+  let isKilled = false;
   const save: typeof operations.save = (one) => {
-    if (one.steps.some(({ name }) => name === 'restore')) throw new Error('killed');
+    isKilled ||= one.steps.some(({ name }) => name === 'restore');
+    if (isKilled) throw new Error('killed');
     operations.save(one);
   };
-  const killed = { ...bench.context, operations: { ...operations, save } };
+  const update: typeof state.update = (...args) =>
+    isKilled ? Promise.reject(new Error('killed')) : state.update(...args);
+  const killed = { ...bench.context, operations: { ...operations, save }, state: { ...state, update } };
   await assert.rejects(bench.run(executeOperation(killed, op)), /killed/);
   assert.deepEqual(state.read().failovers, [op.createdAt]);
   bench.pve.revive('pve1');
