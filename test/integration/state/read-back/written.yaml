@@ -30,6 +30,7 @@
 'failover: protect backup': node-dies
 'failover: prove': node-dies
 'failover: restore #*': api-errors-mid-failover
+'failover: remove unused copy on *': lib/act/failover/unused-copies.ts
 'failover: restore': node-dies
 'failover: retire': node-dies
 'failover: source stays stopped': planned-move-stopped
@@ -45,6 +46,7 @@
 'failover: undo: guard': api-errors-mid-failover
 'failover: undo: protection': good-backup-first
 'failover: undo: source': backup-storage-full
+'failover: undo: vmid': lib/act/failover/rollback.ts
 'failover: verify #*': copy-never-answers
 'failover: verify': node-dies
 'failover: wait for turn': batch-over-runs
