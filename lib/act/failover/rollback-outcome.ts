@@ -1,0 +1,77 @@
+/** Decides how a rolled-back failover ends, and what the operator is advised to do next. */
+
+import { attemptNumber, stopAttemptsAdvice } from '../../decide/brakes/failure-policy.ts';
+import { repairAdvice, TRIES_BEFORE_ALERT } from '../../decide/gates/retry.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import type { FailoverAction } from '../../model/decision.ts';
+import { stepsAt, isRollbackOfFailure } from '../../model/phase.ts';
+import { hintOf, nextStep } from '../../model/remedy.ts';
+import { stepLabel } from '../../model/step-names.ts';
+import { messageOf } from '../../util/errors.ts';
+import { copiesAbandonedBy } from '../copy/abandoned.ts';
+import { failedOutcome, isRepeated } from '../operation/failure.ts';
+import { ActionRequiredError, type OperationOutcome } from '../operation/outcome.ts';
+import type { OperationContext } from '../operation/steps.ts';
+import { isUnreachableError } from './unreachable-target.ts';
+
+/** Returns the outcome of a rollback in which steps have failed. */
+export function incompleteOutcome(
+  action: FailoverAction,
+  cause: unknown,
+  failures: ReadonlyMap<string, unknown>,
+): OperationOutcome {
+  // Nothing is left to revert: the guest is now like any other of its failed node.
+  if (failures.size === 1 && isUnreachableError(failures.get('undo: source')))
+    return {
+      status: 'cancelled',
+      text: `${action.from.node} has failed during the move: ${messageOf(cause)}`,
+    };
+  return {
+    status: 'failed',
+    text: `${messageOf(cause)}; the rollback also failed: ${[...failures].map(([name, error]) => `${stepLabel(name)}: ${messageOf(error)}`).join('; ')}`,
+  };
+}
+
+/** Returns the outcome of a complete rollback: the error state if another move would not help, otherwise cancelled. */
+export function revertedOutcome(
+  context: OperationContext,
+  action: FailoverAction,
+  cause: unknown,
+): OperationOutcome {
+  const { op } = context;
+  const { from } = action;
+  const text = `${messageOf(cause)}${op.data.weStopped ? `; ${guestLabel(from)} is running on ${from.node} again` : ''}`;
+  // A copy whose node failed is no evidence that the checks are wrong.
+  const unverified = stepsAt(op, 'verify').filter(({ status }) => status === 'failed');
+  if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)
+    return failedOutcome(context, 'checks', `${text}; ${failedChecksAdvice(context, action)}`);
+  // Without `next`, a failed step has its advice in its error, or in the alert of its sick node.
+  const { repeats } = op.data;
+  const needsAdvice = repeats === undefined || repeats.next !== undefined;
+  if (action.mode === 'automatic' && needsAdvice && !isRepeated(context, 'source'))
+    return failedOutcome(context, 'source', `${text}; ${repairAdvice(op.container)}`);
+  if (cause instanceof ActionRequiredError) return failedOutcome(context, 'source', text);
+  return { status: 'cancelled', text, ...nextStep(hintOf(cause) ?? adviceIfRepeated(context, action)) };
+}
+
+/** Returns advice for the owner once an automatic move from an online node has failed repeatedly. */
+function adviceIfRepeated(
+  { op, state }: OperationContext,
+  { mode, sourceAlive }: FailoverAction,
+): string | null {
+  if (op.data.repeats !== undefined) return null;
+  const tries = attemptNumber(state.read().containers[op.container]?.undone, op);
+  return mode === 'automatic' && sourceAlive && tries >= TRIES_BEFORE_ALERT && isRollbackOfFailure(op)
+    ? `${repairAdvice(op.container)}; ${stopAttemptsAdvice(op.container)}`
+    : null;
+}
+
+/** Advice after every copy has failed its checks. They are in doubt only if the source had failed them too. */
+function failedChecksAdvice(
+  { op, guest: { name, checks } }: OperationContext,
+  { from, target }: FailoverAction,
+): string {
+  if (op.data.wasHealthy === true)
+    return `${name} passed its checks on ${from.node}, so look for the cause on ${target.node}`;
+  return `the checks failed on the copy too, so run \`proxwarden check ${name}\` and verify that the ${checks.length === 1 ? 'check is' : 'checks are'} correct`;
+}
