@@ -16,6 +16,7 @@ import { after, before, describe, test } from 'node:test';
 import { groupBy } from '../../lib/util/lists.ts';
 import { numbers } from '../numbers.ts';
 import { count } from '../support/contract/count.ts';
+import { DrawnFaults } from '../support/harness/armed.ts';
 import { failuresOf } from '../support/harness/failures.ts';
 import { ONLY, PART, SEED, SOAK } from '../support/switches.ts';
 import { draw, hasChanged } from './draw.ts';
@@ -102,15 +103,17 @@ describe('recovers from a kill at any point of', () => {
             .flatMap((point) => (story.meanwhile ?? []).map((steps) => ({ point, steps })))
             .filter(isMeant)
         : [];
+      // The story's fault must fire in the undisturbed story. A kill may come before it.
+      const drawn = new DrawnFaults();
       const failures = [
         ...(await failuresOf(
           cuts,
-          (cut) => tellCut(story, bundle, undisturbed, cut),
+          (cut) => drawn.play(() => tellCut(story, bundle, undisturbed, cut)),
           (cut) => `killed at ${JSON.stringify(cut)}: `,
         )),
         ...(await failuresOf(
           others,
-          ({ point, steps }) => tellMeanwhile(story, bundle, point, steps),
+          ({ point, steps }) => drawn.play(() => tellMeanwhile(story, bundle, point, steps)),
           ({ point, steps }) => `killed at ${JSON.stringify(point)}, then ${steps.join(', ')}: `,
         )),
       ];
@@ -122,6 +125,7 @@ describe('recovers from a kill at any point of', () => {
         0,
         `${failures.length} of ${cuts.length + others.length} failed:\n${failures.map((f) => f.split('\n')[0]).join('\n')}\n${failures.join('\n\n').slice(0, 60_000)}`,
       );
+      drawn.assertEnoughFired(t);
     });
   test('summary', (t) => {
     count(t, `${tried} points at which a process was killed`);

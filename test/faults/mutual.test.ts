@@ -8,6 +8,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { numbers } from '../numbers.ts';
 import { count } from '../support/contract/count.ts';
+import { DrawnFaults } from '../support/harness/armed.ts';
 import { failuresOf } from '../support/harness/failures.ts';
 import { Stage } from '../support/harness/stage.ts';
 import { playOn } from '../support/harness/steps.ts';
@@ -83,11 +84,16 @@ for (const { node, before, cut } of STORIES)
       'on pve2: word that pve1 is off',
       ...POLL,
     ];
+    // The other instance may do some of the work, so a command can end before a late point.
+    const drawn = new DrawnFaults({
+      areChosen: !SOAK && [SEED, RUNS, ONLY].every((one) => one === undefined),
+    });
     const failures = await failuresOf(
       faults,
-      (fault) => playMutual(world(), stepsWith(fault)),
+      (fault) => drawn.play(() => playMutual(world(), stepsWith(fault))),
       (fault) => `${fault}: `,
     );
     count(t, `${faults.length} of ${all.length} faults in a mutual pair`);
     assert.equal(failures.length, 0, failures.join('\n\n'));
+    drawn.assertEnoughFired(t);
   });

@@ -7,6 +7,7 @@
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { describe, test } from 'node:test';
+import { DrawnFaults } from '../../support/harness/armed.ts';
 import { LOG_LINES, RUNS, SEED, SOAK } from '../../support/switches.ts';
 import { TOPOLOGIES } from './default-setup/setups.ts';
 import { drawStory, drawYear, playStory, titleOf, type Story } from './default-setup/story.ts';
@@ -29,10 +30,13 @@ function tasks(): string[] {
 }
 
 describe('the default setup', () => {
+  const areChosen = SEED === undefined && newStories === undefined;
+  const drawn = new DrawnFaults({ areChosen });
   for (const task of tasks())
     test(`SEED=${task}: ${titleOf(storyOf(task))}`, async () => {
-      const { faults, log } = await playStory(storyOf(task));
+      const { faults, log } = await drawn.play(() => playStory(storyOf(task)));
       const before = log.slice(0, log.indexOf(' FAULT ')).split('\n').slice(-LOG_LINES);
       assert.ok(faults.length === 0, [...faults, ...before].join('\n'));
     });
+  if (!areChosen) test('enough drawn faults have fired', (t) => drawn.assertEnoughFired(t));
 });

@@ -9,6 +9,7 @@ import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { MINUTE_MS } from '../../../lib/util/units.ts';
 import { numbers } from '../../numbers.ts';
+import { DrawnFaults } from '../../support/harness/armed.ts';
 import { withBlocks } from '../../support/harness/inventory.ts';
 import { readmeSetup } from '../../support/harness/readme.ts';
 import { Stage } from '../../support/harness/stage.ts';
@@ -267,11 +268,14 @@ async function play(story: Story, stage: Stage, step: (text: string) => Promise<
 const seeds =
   SEED?.split(',').map(Number) ??
   (RUNS === undefined ? SAMPLE : Array.from({ length: Number(RUNS) }, () => randomInt(2 ** 31)));
+const drawn = new DrawnFaults({ areChosen: seeds === SAMPLE });
 for (const seed of seeds) {
   const story = draw(seed);
   const { trouble: _, ...shown } = story;
-  test(`SEED=${seed}: ${JSON.stringify(shown)}`, () => {
-    const stage = stageOf(story);
-    return playOn(stage, (step) => play(story, stage, step));
-  });
+  test(`SEED=${seed}: ${JSON.stringify(shown)}`, () =>
+    drawn.play(() => {
+      const stage = stageOf(story);
+      return playOn(stage, (step) => play(story, stage, step));
+    }));
 }
+if (seeds !== SAMPLE) test('enough drawn faults have fired', (t) => drawn.assertEnoughFired(t));

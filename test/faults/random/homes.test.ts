@@ -43,7 +43,8 @@ for (const seed of seeds) {
   });
 }
 
-test('each kind of fault fires in some home', { skip: seeds !== SAMPLE }, () => drawn.assertEachKindFired());
+if (seeds === SAMPLE) test('each kind of fault fires in some home', () => drawn.assertEachKindFired());
+else test('enough drawn faults have fired', (t) => drawn.assertEnoughFired(t));
 
 // Refusing every guest would break no invariant. A single home may have bad luck.
 test('60% of the guests that would fit are protected', { skip: SEED !== undefined }, (t) => {

@@ -9,6 +9,7 @@ import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { count } from '../../support/contract/count.ts';
+import { DrawnFaults } from '../../support/harness/armed.ts';
 import { RUNS } from '../../support/switches.ts';
 import { NIGHTS, ordinaryStory, PACES, playDeath, playOrdinary } from './ordinary.ts';
 
@@ -19,14 +20,17 @@ const MISSED: Readonly<Record<string, RegExp>> = {
 
 const runs = Number(RUNS ?? '0');
 const seeds = runs === 0 ? [1] : Array.from({ length: runs }, () => randomInt(2 ** 31));
+const drawn = new DrawnFaults({ areChosen: runs === 0 });
 
 async function failovers(pace: keyof typeof PACES, of: readonly number[]): Promise<string[]> {
   const all: string[] = [];
   for (const seed of of) {
     const [story = []] = fc.sample(ordinaryStory, { seed, numRuns: 1 });
-    const found = await playOrdinary(story, PACES[pace]).catch((error: unknown) => {
-      throw new Error(`with the seed ${seed}: ${JSON.stringify(story)}`, { cause: error });
-    });
+    const found = await drawn
+      .play(() => playOrdinary(story, PACES[pace]))
+      .catch((error: unknown) => {
+        throw new Error(`with the seed ${seed}: ${JSON.stringify(story)}`, { cause: error });
+      });
     all.push(...found.map((one) => `${one}\n${JSON.stringify(story)}`));
   }
   return all;
@@ -39,6 +43,7 @@ test('ordinary disturbances cause no failover at either poll interval', async (t
     `false failovers: ${minute.length} with a run a minute, ${quick.length} with polls every ten seconds, in ${seeds.length * 8} ordinary troubles each`,
   );
   assert.deepEqual([...minute, ...quick], []);
+  drawn.assertEnoughFired(t);
 });
 test('the same disturbances cause failovers without the grace periods', async () => {
   assert.notEqual((await failovers('quick without grace periods', [1])).length, 0);

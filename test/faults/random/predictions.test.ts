@@ -45,7 +45,8 @@ describe('every prediction of audit comes true', () => {
     'the set-ups cover all three outcomes, and their faults fire',
     { skip: seeds.length < FIXED_RUNS },
     (t) => {
-      drawn.assertEachKindFired();
+      if (runs === undefined && chosen === undefined) drawn.assertEachKindFired();
+      else drawn.assertEnoughFired(t);
       for (const outcome of ['automatic', 'by-hand', 'stays-down']) {
         const { length } = confirmed.filter((prediction) => prediction.outcome === outcome);
         count(t, `${length} predictions "${outcome}" came true in ${seeds.length} random set-ups`);

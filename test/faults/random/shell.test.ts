@@ -201,3 +201,4 @@ if (seeds === SAMPLE)
       }),
     ));
 if (seeds === SAMPLE) test('each kind of fault has fired', () => drawn.assertEachKindFired());
+else test('enough drawn faults have fired', (t) => drawn.assertEnoughFired(t));

@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { DrawnFaults } from '../../support/harness/armed.ts';
 import { TASK_ERRORS } from '../../support/harness/task-errors.ts';
 import { RUNS, SEED } from '../../support/switches.ts';
 import { onNode } from './default-setup/terminal.ts';
@@ -97,7 +98,8 @@ async function obey(home: SickHome, text: string): Promise<void> {
 const seeds =
   SEED?.split(',').map(Number) ??
   (RUNS === undefined ? SAMPLE : Array.from({ length: Number(RUNS) }, () => randomInt(2 ** 31)));
-const drawn = seeds.flatMap((seed) =>
+const drawn = new DrawnFaults({ areChosen: seeds === SAMPLE });
+const seeded = seeds.flatMap((seed) =>
   fc
     .sample(stories, { seed, numRuns: 1, unbiased: true })
     .map((story) => ({ ...story, label: `SEED=${seed}` })),
@@ -120,32 +122,38 @@ for (const {
   label,
   fault: [name, begin],
   ...layout
-} of [...drawn, ...(seeds === SAMPLE ? fixed : [])])
+} of [...seeded, ...(seeds === SAMPLE ? fixed : [])])
   test(`${label}: ${name} ${JSON.stringify(layout)}`, (t) =>
-    inSickHome(layout, async (home) => {
-      home.onTick = () => {
-        assert.ok(home.stage.lab.storages.hung.freeWorkers('pve1') > 0, 'pve1 has no API worker left');
-        if (layout.hasDependency) shareDependency(home);
-      };
-      await begin(home);
-      const asks = (from: number) =>
-        home.inbox.slice(from).findLast(({ text }) => recoveryCommands(text).length > 0);
-      for (let [round, read] = [0, 0]; ; round += 1) {
-        await home.minutes(15, () => home.down.length === 0 || asks(read) !== undefined);
-        if (home.down.length === 0) break;
-        const alert = asks(read);
-        assert.ok(alert !== undefined, `after 15 minutes, no alert names a command for ${home.down.join()}`);
-        assert.ok(
-          name !== 'no start' || layout.setup !== 'cron' || layout.hasDependency,
-          `guests that can be moved need a command: ${alert.text}`,
-        );
-        assert.ok(round < 3, 'the advice does not end');
-        read = home.inbox.length;
-        await obey(home, alert.text);
-      }
-      await home.minutes(2);
-      const titles = home.inbox.map(({ title }) => title);
-      t.diagnostic(titles.join(' | '));
-      assert.deepEqual([...home.harmed, ...home.faults], []);
-      assert.ok(titles.length <= MAX_MESSAGES, titles.join('\n'));
-    }));
+    drawn.play(() =>
+      inSickHome(layout, async (home) => {
+        home.onTick = () => {
+          assert.ok(home.stage.lab.storages.hung.freeWorkers('pve1') > 0, 'pve1 has no API worker left');
+          if (layout.hasDependency) shareDependency(home);
+        };
+        await begin(home);
+        const asks = (from: number) =>
+          home.inbox.slice(from).findLast(({ text }) => recoveryCommands(text).length > 0);
+        for (let [round, read] = [0, 0]; ; round += 1) {
+          await home.minutes(15, () => home.down.length === 0 || asks(read) !== undefined);
+          if (home.down.length === 0) break;
+          const alert = asks(read);
+          assert.ok(
+            alert !== undefined,
+            `after 15 minutes, no alert names a command for ${home.down.join()}`,
+          );
+          assert.ok(
+            name !== 'no start' || layout.setup !== 'cron' || layout.hasDependency,
+            `guests that can be moved need a command: ${alert.text}`,
+          );
+          assert.ok(round < 3, 'the advice does not end');
+          read = home.inbox.length;
+          await obey(home, alert.text);
+        }
+        await home.minutes(2);
+        const titles = home.inbox.map(({ title }) => title);
+        t.diagnostic(titles.join(' | '));
+        assert.deepEqual([...home.harmed, ...home.faults], []);
+        assert.ok(titles.length <= MAX_MESSAGES, titles.join('\n'));
+      }),
+    ));
+if (seeds !== SAMPLE) test('enough drawn faults have fired', (t) => drawn.assertEnoughFired(t));

@@ -135,5 +135,6 @@ export function testRandomStories(stories: Stories): void {
     count(t, `${stories.told(sums)}, violations: ${failures.length}`);
     assert.equal(failures.length, 0, failures.join('\n\n'));
     if (isSample) drawn.assertEachKindFired();
+    else drawn.assertEnoughFired(t);
   });
 }

@@ -4,6 +4,8 @@
  */
 
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { groupBy } from '../../../lib/util/lists.ts';
 
 interface Armed {
   readonly what: string;
@@ -40,24 +42,49 @@ export function assertFired(): void {
   if (unfired.size > 0) assert.fail(`armed, but never fired: ${[...unfired].join('; ')}`);
 }
 
-/** The faults of random stories. One story need not meet a fault that it has drawn, but some story must. */
-export class DrawnFaults {
-  readonly #hasFired = new Map<string, boolean>();
+/** Below this number of drawn faults, chance alone may leave most of them unfired. */
+const FEWEST_JUDGED = 20;
+/** A generator whose faults fire less often than this tests too little. */
+const LEAST_FIRED_SHARE = 1 / 4;
 
+/** The faults of random stories. One story need not meet a fault that it has drawn, but enough stories must. */
+export class DrawnFaults {
+  readonly #faults: Armed[] = [];
+  readonly #areChosen: boolean;
+
+  /** `areChosen`: the stories were picked for their faults, so each of those must fire, as in any other test. */
+  constructor({ areChosen = false } = {}) {
+    this.#areChosen = areChosen;
+  }
+
+  /** Counts the faults that the story arms. Those that were armed before it must still fire. */
   async play<T>(story: () => Promise<T>): Promise<T> {
+    if (this.#areChosen) return story();
+    const earlier = takeArmed();
     try {
       return await story();
     } finally {
-      for (const { what, hasFired } of takeArmed()) {
-        // Without its pattern, its step, and the numbers of its guest, node or moment.
-        const kind = what.replace(/ \/.*|: .*/, '').replaceAll(/\d+[a-z]*/g, 'N');
-        this.#hasFired.set(kind, hasFired || this.#hasFired.get(kind) === true);
-      }
+      this.#faults.push(...armed);
+      armed = [...earlier];
     }
   }
 
+  /** For new seeds. Reports how many faults have met nothing, and fails if too few have fired. */
+  assertEnoughFired(t: Pick<TestContext, 'diagnostic'>): void {
+    const drawn = this.#faults.length;
+    const fired = this.#faults.filter(({ hasFired }) => hasFired).length;
+    const summary = `${fired} of ${drawn} drawn faults have fired`;
+    if (drawn > 0) t.diagnostic(summary);
+    assert.ok(drawn < FEWEST_JUDGED || fired >= LEAST_FIRED_SHARE * drawn, `only ${summary}`);
+  }
+
+  /** For the seeds of every run, which were picked so that each kind fires in some story. */
   assertEachKindFired(): void {
-    const unfired = [...this.#hasFired].flatMap(([kind, hasFired]) => (hasFired ? [] : [kind]));
+    // Without its pattern, its step, and the numbers of its guest, node or moment.
+    const kinds = groupBy(this.#faults, ({ what }) =>
+      what.replace(/ \/.*|: .*/, '').replaceAll(/\d+[a-z]*/g, 'N'),
+    );
+    const unfired = [...kinds].flatMap(([kind, all]) => (all.some(({ hasFired }) => hasFired) ? [] : [kind]));
     if (unfired.length > 0) assert.fail(`drawn, but fired in no story: ${unfired.join('; ')}`);
   }
 }
