@@ -34,7 +34,8 @@ class LabDispatcher extends Dispatcher {
   readonly #lab: Pick<LabControl, 'handle'>;
   readonly #clock: Clock;
   readonly #nodeOf: (origin: string) => string;
-  readonly #open = new Set<Exchange>();
+  /** No `#` field, because `compose()` returns a proxy, through which `destroy()` could not read one. */
+  private readonly open = new Set<Exchange>();
 
   constructor(lab: Pick<LabControl, 'handle'>, clock: Clock, nodeOf: (origin: string) => string) {
     super();
@@ -45,12 +46,12 @@ class LabDispatcher extends Dispatcher {
 
   override dispatch(options: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
     const exchange = new Exchange(handler);
-    this.#open.add(exchange);
+    this.open.add(exchange);
     exchange.start();
     this.#carry(options, exchange).then(
-      () => this.#open.delete(exchange),
+      () => this.open.delete(exchange),
       (error: unknown) => {
-        this.#open.delete(exchange);
+        this.open.delete(exchange);
         exchange.fail(error instanceof Error ? error : new Error(String(error)));
       },
     );
@@ -69,8 +70,8 @@ class LabDispatcher extends Dispatcher {
   override destroy(error: Error | null, callback: () => void): void;
   override destroy(first?: Error | null | (() => void), second?: () => void): Promise<void> | void {
     const error = first instanceof Error ? first : new Error('the client is destroyed');
-    for (const exchange of this.#open) exchange.fail(error);
-    this.#open.clear();
+    for (const exchange of this.open) exchange.fail(error);
+    this.open.clear();
     return settled(typeof first === 'function' ? first : second);
   }
 

@@ -50,10 +50,12 @@ test('--debug shows each request and check with its result and time, and only th
   playHome(AUTOMATIC, [
     'kill pve1',
     'run check --debug',
+    'expect exit 3',
     String.raw`expect said /debug: GET https:\S+12:8006.api2.json.cluster.status: 200.* \(\d+ m?s\)/`,
     String.raw`expect said /debug: GET https:\S+11:8006\S+: no .* \(\d/`,
     String.raw`expect said /debug: check http:\S+ failed, .* \(\d/`,
     'run fence status pve1 --debug --json',
+    'expect exit 0',
     String.raw`expect said /"level":"debug".*"GET http:..[\w.:-]+: 200 \(/`,
     'run check',
     'expect not said /debug/',
