@@ -35,7 +35,7 @@ export interface ContainerSpec {
   readonly tags?: readonly string[];
   readonly description?: string;
   readonly template?: boolean;
-  /** How long a shutdown takes. Default 3. */
+  /** How long a shutdown of any of its copies takes. Default 3. Its services end after 3 s. */
   readonly shutdownSeconds?: number;
   readonly services?: readonly ServiceSpec[];
   readonly pool?: string;

@@ -18,10 +18,12 @@ export interface LabCopy {
   /** When the guest's OS started to boot. A VM that is reset keeps its process. */
   readonly bootedAt: number;
   /**
-   * A VM that is `paused`, started only for a backup (`prelaunch`) or out of disk space (`io-error`) has a process, but
+   * A VM that is `paused`, asleep (`suspended`), started only for a backup (`prelaunch`) or out of disk space (`io-error`) has a process, but
    * its guest is not executing.
    */
-  readonly state: 'running' | 'paused' | 'prelaunch' | 'io-error';
+  readonly state: 'running' | 'paused' | 'suspended' | 'prelaunch' | 'io-error';
+  /** A slow shutdown that its OS has begun. A repair of its services sets `keepsServing`. */
+  readonly shutdown?: { readonly since: number; keepsServing: boolean } | undefined;
   readonly hostname: string;
   readonly mac: string | null;
   readonly linkDown: boolean;
@@ -49,6 +51,11 @@ export function linkOf(config: GuestConfig): Pick<LabCopy, 'mac' | 'linkDown' | 
     ip: /^[\d.]+/.exec(nets[0]?.get('ip') ?? '')?.[0],
     linkDown: nets.length > 0 && nets.every((net) => net.get('link_down') === '1'),
   };
+}
+
+/** Whether a VM was paused, or has gone to sleep. */
+export function isPaused(copy: LabCopy | undefined): boolean {
+  return copy?.state === 'paused' || copy?.state === 'suspended';
 }
 
 /** The identity that an original shares with every copy restored from it. */

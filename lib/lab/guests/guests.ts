@@ -1,6 +1,6 @@
 import { addTo } from '../../util/lists.ts';
 import { ApiError } from '../api/http.ts';
-import { guestsOf, type ServiceSpec } from '../spec.ts';
+import type { ServiceSpec } from '../spec.ts';
 import type { Disk } from '../storage/storage.ts';
 import { recordWrites } from '../storage/writes.ts';
 import { TaskFailure } from '../tasks.ts';
@@ -8,9 +8,10 @@ import type { RunningCopy } from '../types.ts';
 import type { World } from '../world.ts';
 import { changedConfig, formatConfig, parseConfig } from './config.ts';
 import type { GuestConfig } from './config.ts';
-import { type LabCopy, linkOf, servicesOf, identityOf } from './copy.ts';
+import { type LabCopy, isPaused, linkOf, servicesOf, identityOf } from './copy.ts';
 import { Identities } from './identities.ts';
 import { configPath, KINDS, nameOf, type Kind } from './kind.ts';
+import { Shutdowns } from './shutdowns.ts';
 import { Starts } from './starts.ts';
 import { bootDisk, volumeIn } from './vm/vm-disks.ts';
 
@@ -36,11 +37,13 @@ export class Guests {
   /** Network namespaces of VMs, by node and vmid. They persist after the VM stops. */
   readonly namespaces = new Set<string>();
   readonly starts: Starts;
+  readonly shutdowns: Shutdowns;
   readonly identities: Identities;
 
   constructor(world: World) {
     this.#world = world;
     this.starts = new Starts(world);
+    this.shutdowns = new Shutdowns(world);
     this.identities = new Identities(world);
   }
 
@@ -121,15 +124,6 @@ export class Guests {
   async setLock(node: string, vmid: number, lock: string | null, pid: number): Promise<void> {
     const config = this.workerConfig(node, vmid);
     await this.write(node, vmid, changedConfig(config, new Map([['lock', lock]])), pid);
-  }
-
-  /**
-   * How long a clean shutdown of the guest takes, if its specification sets that. Restored copies have another vmid,
-   * and therefore no such value.
-   */
-  shutdownMs(vmid: number): number | undefined {
-    const seconds = guestsOf(this.#world.spec).find((guest) => guest.vmid === vmid)?.shutdownSeconds;
-    return seconds === undefined ? undefined : seconds * 1000;
   }
 
   /** Adds a running copy. */
@@ -253,7 +247,7 @@ export class Guests {
   reset(node: string, vmid: number, owner: string): void {
     const copy = this.copy(node, vmid);
     if (copy === undefined) return;
-    this.#store({ ...copy, bootedAt: this.#world.core.now() });
+    this.#store({ ...copy, bootedAt: this.#world.core.now(), shutdown: undefined });
     this.#world.core.event(`${node}: VM ${vmid} (${copy.hostname}) reset by ${owner}`);
     this.#announce(copy);
   }
@@ -289,6 +283,8 @@ export class Guests {
   breakService(hostname: string, broken: boolean, node: string | null = null): void {
     if (broken) this.#broken.set(hostname, node);
     else this.#broken.delete(hostname);
+    for (const copy of this.#copies.values())
+      if (copy.hostname === hostname && copy.shutdown !== undefined) copy.shutdown.keepsServing = !broken;
     this.#world.core.event(
       `service of ${hostname}: ${broken ? 'broken' : 'fixed'}${node === null ? '' : ` on ${node}`}`,
     );
@@ -301,9 +297,9 @@ export class Guests {
     this.#world.core.changed();
   }
 
-  #isBroken({ hostname, node }: { readonly hostname: string; readonly node: string }): boolean {
-    const where = this.#broken.get(hostname);
-    return where === null || where === node;
+  #isBroken(copy: LabCopy): boolean {
+    const where = this.#broken.get(copy.hostname);
+    return where === null || where === copy.node || this.shutdowns.hasEndedServices(copy);
   }
 
   running(host?: string): RunningCopy[] {
@@ -349,7 +345,7 @@ export class Guests {
         word: KINDS[copy.kind].word,
         hostname: copy.hostname,
         identity: identityOf(copy),
-        isolated: copy.linkDown || copy.state === 'paused' || copy.state === 'prelaunch',
+        isolated: copy.linkDown || isPaused(copy) || copy.state === 'prelaunch',
       })),
     );
     this.#world.core.changed();

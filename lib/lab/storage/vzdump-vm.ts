@@ -1,6 +1,7 @@
 /** Backs up one VM. QEMU copies the disks, so a QEMU process must always be running. Measured on 9.2. */
 
 import { parseProperties } from '../guests/config.ts';
+import { isPaused } from '../guests/copy.ts';
 import { nameOf } from '../guests/kind.ts';
 import { demandStartable } from '../guests/vm/run-vm.ts';
 import { hasAgent } from '../guests/vm/view-vm.ts';
@@ -25,7 +26,6 @@ import {
 import type { WriteJob } from './vzdump-write.ts';
 import type { BackupOf } from './vzdump.ts';
 
-const SHUTDOWN_MS = 3_000;
 /** How long `mode: stop` waits for a guest that doesn't shut down (`stopwait`; Proxmox's source). */
 const STOP_WAIT_MS = 600_000;
 
@@ -71,7 +71,8 @@ export async function backUpVm(world: World, worker: Worker, backup: BackupOf): 
     throw error;
   } finally {
     // Not reached if the worker was killed: its QEMU process remains, and the VM appears to be running.
-    if (running && state !== 'paused') guests.setState(node, vmid, 'running', 'goes on after its backup');
+    if (running && state !== 'paused' && state !== 'suspended')
+      guests.setState(node, vmid, 'running', 'goes on after its backup');
     else stopQemu(world, worker, node, vmid);
     await unlock(world, worker, node, vmid);
   }
@@ -87,11 +88,12 @@ async function underQemu(world: World, worker: Worker, job: WriteJob, agent: boo
     const obeys =
       guests.agentAnswers(before) ||
       (guests.isBooted(before) && before.disk?.content.system?.ignoresPowerButton !== true);
-    const takesMs = obeys ? (guests.shutdownMs(vmid) ?? SHUTDOWN_MS) : STOP_WAIT_MS;
+    const takesMs = obeys ? guests.shutdowns.habitOf(before).takesMs : Infinity;
+    const waitMs = Math.min(takesMs, STOP_WAIT_MS);
     // vzdump calls `qm shutdown`, which appears in the task list. The start below creates no task.
-    world.tasks.spawn(node, 'qmshutdown', String(vmid), 'root@pam', (inner) => inner.sleep(takesMs));
-    await worker.sleep(takesMs);
-    if (!obeys) throw new BackupFailure('VM quit/powerdown failed - got timeout');
+    world.tasks.spawn(node, 'qmshutdown', String(vmid), 'root@pam', (inner) => inner.sleep(waitMs));
+    await worker.sleep(waitMs);
+    if (takesMs > waitMs) throw new BackupFailure('VM quit/powerdown failed - got timeout');
     guests.ended(node, vmid, 'stopped for its backup');
   }
   if (mode === 'suspend') {
@@ -117,7 +119,7 @@ async function underQemu(world: World, worker: Worker, job: WriteJob, agent: boo
   const now = guests.copy(node, vmid);
   const answers = mode !== 'stop' && now !== undefined && guests.agentAnswers(now);
   // A paused guest needs no freezing, and is not resumed afterwards.
-  const stood = before?.state === 'paused';
+  const stood = isPaused(before);
   if (mode !== 'stop' && !stood) await freeze(world, worker, { vmid, agent, answers });
   const refused = isPbs(storage)
     ? (world.storages.servers.writeProblem(storage, vmid) ?? groupProblem(world, job))

@@ -67,3 +67,28 @@ export function writeSteadily({ lab }: Stage, vmid = '', megabytes = ''): void {
   assert.ok(disk !== undefined, `${vmid} has no disk`);
   disk.content = { ...disk.content, writeRate: Number(megabytes) * 1e6 };
 }
+
+/** Without a time, the guest ignores the request. */
+export function setShutdown({ labs }: Stage, name = '', time = '', serving = ''): void {
+  const takesMs = time === '' ? Infinity : parseDuration(time);
+  for (const lab of labs.all) lab.setShutdown(name, { takesMs, keepsServing: serving !== '' });
+}
+
+/** Presses a button of Proxmox VE's interface, which sends no timeout, and does not wait for its task. */
+export async function pressButton(stage: Stage, button = '', which = ''): Promise<void> {
+  const { lab, vmid } = stage.labs.withGuest(which);
+  const guest = lab.status().containers.find((each) => each.vmid === vmid);
+  assert.ok(guest !== undefined, `there is no guest ${vmid}`);
+  const verb = button === 'Pause' ? 'suspend' : button.toLowerCase();
+  await stage.run(lab.admin('POST', `/nodes/${guest.node}/${guest.type}/${vmid}/status/${verb}`, []));
+}
+
+export function fallAsleep({ labs }: Stage, which = ''): void {
+  const { lab, vmid } = labs.withGuest(which);
+  lab.fallAsleep(vmid);
+}
+
+export function startWithoutTask({ labs }: Stage, which = ''): void {
+  const { lab, vmid } = labs.withGuest(which);
+  lab.startWithoutTask(vmid);
+}

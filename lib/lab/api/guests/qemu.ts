@@ -2,6 +2,7 @@ import { requestStart, requestStop } from '../../cluster/ha-requests.ts';
 import { managedAs } from '../../cluster/ha-service.ts';
 import { CALL } from '../../guests/config-locks.ts';
 import { configForApi, parseConfig } from '../../guests/config.ts';
+import { isPaused } from '../../guests/copy.ts';
 import { spawnReboot, spawnShutdown } from '../../guests/power.ts';
 import { checkRestoreVm } from '../../guests/vm/create-vm.ts';
 import { saveState } from '../../guests/vm/hibernation.ts';
@@ -107,8 +108,7 @@ function shutdown(call: Call): unknown {
   const { world, caller, node, params } = call;
   const vmid = params.vmid();
   refuseSkiplock(call);
-  if (world.guests.copy(node, vmid)?.state === 'paused')
-    throw new ApiError(500, 'VM is paused - cannot shutdown');
+  if (isPaused(world.guests.copy(node, vmid))) throw new ApiError(500, 'VM is paused - cannot shutdown');
   const patience = { seconds: params.integer('timeout'), force: params.flag('forceStop') };
   return spawnShutdown(world, { node, vmid, owner: caller.id, kind: 'qemu' }, patience).upid;
 }

@@ -6,7 +6,7 @@ import { demandHostPaths } from '../host-paths.ts';
 import { demandBridgesHere, endShutdowns, type PowerDriver } from '../power-driver.ts';
 
 /** Measured on a real cluster, in milliseconds. */
-const TIMES = { stop: 1_900, shutdown: 3_000 } as const;
+const STOP_MS = 1_900;
 
 export const containers: PowerDriver = {
   start(world, worker, { node, vmid }, who) {
@@ -36,27 +36,19 @@ export const containers: PowerDriver = {
       checkLock(guests.workerConfig(node, vmid));
       // Another task stopped the container while this one waited for the lock.
       if (guests.copy(node, vmid) === undefined) return;
-      await worker.sleep(TIMES.stop);
+      await worker.sleep(STOP_MS);
       guests.ended(node, vmid, `stopped by ${who}`);
     });
   },
 
-  shutdown({ core, guests, locks }, worker, { node, vmid }, who, { seconds = 180, force = true }) {
+  shutdown({ guests, locks }, worker, { node, vmid }, who, { seconds = 180, force = true }) {
     return locks.under(worker, node, vmid, async () => {
       checkLock(guests.workerConfig(node, vmid));
       const copy = guests.copy(node, vmid);
       if (copy === undefined) return;
-      const takesMs = guests.shutdownMs(vmid) ?? TIMES.shutdown;
       // Without force, Proxmox waits twice.
-      const patienceMs = seconds * (force ? 1 : 2) * 1000;
-      if (takesMs > patienceMs && !force) {
-        core.after(takesMs, () => {
-          if (guests.copy(node, vmid) === copy) guests.ended(node, vmid, 'is down at last');
-        });
-        await worker.sleep(patienceMs);
-        throw new TaskFailure('container did not stop');
-      }
-      await worker.sleep(Math.min(takesMs, patienceMs));
+      const isOff = await guests.shutdowns.request(worker, copy, seconds * (force ? 1 : 2) * 1000);
+      if (!isOff && !force) throw new TaskFailure('container did not stop');
       guests.ended(node, vmid, `shut down by ${who}`);
     });
   },

@@ -13,7 +13,6 @@ import { drivesOf, isCloudInit, snippetsIn, volumeIn } from './vm-disks.ts';
 /** In milliseconds. */
 const TIMES = {
   stop: 1_500,
-  shutdown: 3_000,
   /** How long a shutdown waits for an agent that is configured but not responding. */
   silentAgent: 3_000,
   /** How long it takes to stop an unresponsive QEMU process. */
@@ -76,7 +75,7 @@ export const vms: PowerDriver = {
     });
   },
 
-  shutdown({ guests, locks }, worker, { node, vmid }, who, { seconds = 60, force = false }) {
+  shutdown({ guests, locks }, worker, { node, vmid }, who, { seconds, force = false }) {
     return locks.under(worker, node, vmid, async () => {
       const config = configOf(guests, node, vmid);
       const copy = guests.copy(node, vmid);
@@ -95,9 +94,10 @@ export const vms: PowerDriver = {
         );
       }
       const obeys = guests.isBooted(copy) && (answers || !ignoresPowerButton);
-      const takesMs = obeys ? (guests.shutdownMs(vmid) ?? TIMES.shutdown) : Infinity;
-      await worker.sleep(Math.min(takesMs, seconds * 1000));
-      if (takesMs > seconds * 1000) {
+      // Without a timeout, the agent has ten minutes to respond, which it does only by ending (Proxmox's source).
+      const patienceMs = (seconds ?? (answers ? 600 : 60)) * 1000;
+      if (!obeys) await worker.sleep(patienceMs);
+      if (!obeys || !(await guests.shutdowns.request(worker, copy, patienceMs))) {
         if (!force) throw new TaskFailure('VM quit/powerdown failed - got timeout');
         worker.log('VM still running - terminating now with SIGTERM');
         await worker.sleep(TIMES.stop);
