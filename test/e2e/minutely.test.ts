@@ -15,12 +15,12 @@ test('a long run does not delay the next one, and all runs stop with the contain
   const folder = mkdtempSync(join(tmpdir(), 'proxwarden-minutely-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const log = join(folder, 'log');
-  const lasting = `#!/bin/sh\ntrap 'echo ended >>${log}; exit' TERM\necho "$*" >>${log}\necho begun\nwhile :; do sleep 0.1; done\n`;
+  const lasting = `#!/bin/sh\ntrap 'echo ended >>${log}; exit' TERM\necho "$*$TERM" >>${log}\necho begun\nwhile :; do sleep 0.1; done\n`;
   writeFileSync(join(folder, 'proxwarden'), lasting, { mode: 0o755 });
-  // A separate process group, as in a container.
+  // A separate process group, as in a container. Its runtime may set TERM, which no run may inherit.
   const timer = spawn('sh', ['scripts/package/minutely.sh', '--explain'], {
     detached: true,
-    env: { PATH: `${folder}:${process.env['PATH'] ?? ''}`, MINUTE: '0.2' },
+    env: { PATH: `${folder}:${process.env['PATH'] ?? ''}`, MINUTE: '0.2', TERM: 'xterm' },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   let said = '';

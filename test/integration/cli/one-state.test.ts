@@ -40,11 +40,11 @@ async function run(stage: Stage, directory: string, line: string, env = {}): Pro
   return said;
 }
 
-function cron(directory: string, { line = CRON, times = 1 } = {}): StoryStep {
+function cron(directory: string, { line = CRON, times = 1, env = {} } = {}): StoryStep {
   return async (stage) => {
     for (let count = 0; count < times; count += 1) {
       await stage.clock.advance(60_000);
-      await run(stage, directory, line);
+      await run(stage, directory, line, env);
     }
   };
 }
@@ -148,6 +148,23 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
     ...['doctor', 'audit', 'drift', 'backup list', 'fence status'].map((line) => follows(line, false)),
     follows('pause --inventory inventory', false),
     paused('~/state', false),
+  ],
+  "the manual's crontab line is a job although its cron sets TERM": [
+    cron('~', { line: `${CRON} --for 55s --quiet`, env: SHELL }),
+    clone('~/change'),
+    follows('pause'),
+    paused('~/state'),
+    (stage) =>
+      assert.equal(
+        openState(pathOf(stage, '~/state'), { clock: stage.clock }).read().scheduledRunAt,
+        undefined,
+      ),
+  ],
+  'a series of polls that an operator pipes is no job': [
+    cron('~'),
+    clone('~/change'),
+    follows('check-and-failover --for 10s'),
+    absent('~/change/state'),
   ],
   'in a second clone, an outdated status advises a poll of the inventory that it shows': [
     cron('~'),
