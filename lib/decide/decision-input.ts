@@ -18,6 +18,8 @@ export interface DecideInput extends Situation {
   readonly neighbours?: Inventory['guests'] | undefined;
   /** The target of a failover that has been decided on. Placement only checks whether that target still fits. */
   readonly target?: Target | undefined;
+  /** The vmid that such a failover has planned for its copy. */
+  readonly plannedVmid?: number | undefined;
   /** The failure is only assumed, so the advice may need the node. */
   readonly isPrediction?: boolean | undefined;
   /** The caller waits for restore slots, so a failover is decided although none is free. */

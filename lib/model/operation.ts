@@ -304,6 +304,8 @@ export const Operation = z.object({
     left: z.literal(true).optional(),
     /** Describes the leftovers of a copy that only an operator can delete. They block nothing. */
     remains: z.string().optional(),
+    /** The end of `remains` that says what to run, if it names a command. */
+    remainsStep: z.string().optional(),
     /** The vmid of the deleted copy whose disks `remains` names. */
     disksLeftBy: z.number().int().optional(),
     /** The result of a drill, known before its copy is deleted; absent: this is not a drill, or it was cancelled. */

@@ -90,13 +90,15 @@ export async function recordOwedBackup(
   { cluster, vmid }: Location,
   has: NonNullable<GuestState['owedBackup']>['has'] | null,
 ): Promise<void> {
-  if (!hasSeveralStorages(guest)) return;
+  // With one storage, a backup is owed only after a late copy's failover, and any backup settles it.
+  const isSettled = has === null || (has === 'local' && !hasSeveralStorages(guest));
+  if (!hasSeveralStorages(guest) && state.read().containers[guest.name]?.owedBackup === undefined) return;
   await state.update((s) => {
     const record = s.containers[guest.name];
     const before = record?.owedBackup;
     const isSameCopy = before?.cluster === cluster && before.vmid === vmid;
     if (record === undefined) return;
-    if (has !== null) record.owedBackup = { cluster, vmid, has };
+    if (!isSettled) record.owedBackup = { cluster, vmid, has };
     else if (isSameCopy) delete record.owedBackup;
   });
 }

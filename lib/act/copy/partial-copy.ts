@@ -106,7 +106,8 @@ export async function discardPartialCopy(
       if (canWait) throw error;
       why = ` (${messageOf(error)})`;
     }
-  op.data.remains = `only root can delete ${guestLabel(guest)}, the leftover of an interrupted restore${why}; on ${node}, run \`${guestCommand(guest, 'unlock')} && ${destroyPartialCopyCommand(guest)}\``;
+  op.data.remainsStep = `on ${node}, run \`${guestCommand(guest, 'unlock')} && ${destroyPartialCopyCommand(guest)}\``;
+  op.data.remains = `only root can delete ${guestLabel(guest)}, the leftover of an interrupted restore${why}; ${op.data.remainsStep}`;
   operations.save(op);
   return op.data.remains;
 }

@@ -6,10 +6,13 @@ import type { LeftoverInput } from '../../decide/leftovers/cleanup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Handover } from '../../model/copies/handover.ts';
+import type { FailoverAction } from '../../model/decision.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { HOUR_MS } from '../../util/units.ts';
 import { readHistory } from '../copy/unique-data.ts';
 import type { ActContext } from '../operation/context.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import type { OperationContext } from '../operation/steps.ts';
 
 /** A node keeps at least 500 tasks, which ten five-minute jobs create in this time. */
 const INTERVAL_MS = 4 * HOUR_MS;
@@ -27,6 +30,19 @@ export async function recordDueHandovers(context: ActContext, observation: Obser
     if (copies.superseded.length > 0 && copies.problems.length === 0)
       return recordHandovers(context, { guest, copies, observation });
   }
+}
+
+/** A failback replaces a retired guest, whose lineage line may link older copies to the current one. */
+export async function recordBeforeOverwrite(
+  context: OperationContext,
+  { ownVmid }: FailoverAction,
+): Promise<void> {
+  if ((ownVmid?.over?.epoch ?? 0) === 0) return;
+  const { guest, state } = context;
+  const observation = await observeGuestFresh(context, guest, { services: false, placement: false });
+  const copies = copiesOf(guest, observation, state.read().containers[guest.name]);
+  if (copies.superseded.length > 1 && copies.problems.length === 0)
+    await recordHandovers(context, { guest, copies, observation });
 }
 
 /** A record that cannot be renewed stays as it is. */

@@ -4,6 +4,7 @@ import { remindOfKeptArchives } from '../../act/backup/archive-reminder.ts';
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { releaseBackups } from '../../act/backup/release.ts';
 import { suspensionOf, type DecidedPoll, type RunResult } from '../../act/check-and-failover.ts';
+import { completeLateFailovers } from '../../act/failover/late-finish.ts';
 import { checkPairs } from '../../act/fence/check-pairs.ts';
 import { watchPlugs } from '../../act/fence/watch-plugs.ts';
 import { renewInstanceNotes } from '../../act/mutual/instance-notes.ts';
@@ -52,6 +53,11 @@ export interface HousekeepingTask {
 
 /** features/each-run.ts adds the tasks of the features. */
 export const CORE_TASKS: readonly HousekeepingTask[] = [
+  {
+    name: 'finish the failovers of late copies',
+    needs: ['valid inventory'],
+    run: (s, run) => completeLateFailovers(s, (name) => isBusyOrHeld(run, name)),
+  },
   { name: 'renew the instance notes', needs: [], run: (s, run) => renewInstanceNotes(s, run.observation) },
   { name: 'save the configs of copies', needs: [], run: (s, run) => saveConfigs(s, run.observation) },
   { name: 'list the replicas', needs: [], run: (s, run) => rememberReplicas(s, run.observation) },

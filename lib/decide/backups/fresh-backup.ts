@@ -28,7 +28,7 @@ import { knownMacs } from './identity.ts';
 import { GROWTH_FACTOR } from './keepers.ts';
 import { backupAtRiskOfPruning } from './pre-outage.ts';
 import { missingStorageAdvice } from './storage-advice.ts';
-import { storagesForMove } from './storages.ts';
+import { staysOnNode, storagesForMove } from './storages.ts';
 
 /**
  * The `backup` gate of a failover from an online source, and the storage for its backup: the best one that passes the
@@ -106,7 +106,8 @@ function unsharedStorageGate(
   targets: readonly Target[],
 ): Gate | null {
   const isLocal = view.storages.some((s) => s.node === current.node && s.storage === id && !s.shared);
-  if (!isLocal || targets.some(({ cluster }) => cluster !== current.cluster)) return null;
+  if (!isLocal || staysOnNode(current, targets)) return null;
+  if (targets.some(({ cluster }) => cluster !== current.cluster)) return null;
   return fail(
     'backup',
     `storage ${id} is not shared, so no other node could restore a fresh backup from it`,

@@ -101,6 +101,7 @@ export function storagesForMove(
   macs: readonly string[],
 ): string[] {
   const all = backupDestinations(guest, copy, seen, macs).map(({ storage }) => storage);
+  if (staysOnNode(copy, targets)) return all;
   const readable = all.filter((storage) =>
     targets.some((target) => {
       const onTarget = storageOnTarget(guest, copy, target, seen, storage);
@@ -120,6 +121,11 @@ export function storagesForMove(
   const usable = [...readable, ...copied];
   // Without a usable target, the placement reports what each one lacks.
   return usable.length > 0 ? usable : all.filter((id) => activeStorage(seen, copy, id)?.shared === true);
+}
+
+/** Whether a move only changes the guest's vmid, so that no other node has to read its backup. */
+export function staysOnNode(copy: Target, targets: readonly Target[]): boolean {
+  return targets.length > 0 && targets.every((target) => nodeKey(target) === nodeKey(copy));
 }
 
 function storageOnTarget(

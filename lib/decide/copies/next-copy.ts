@@ -134,15 +134,18 @@ export function vmidsOutside(
 /**
  * The vmid for a copy in another cluster that has these guests: the first that is free there and not used `outside`;
  * null: there is none. It is never the original's, to which a failback returns. Two hosts that see different guests may
- * choose different vmids. Both then find two copies with one epoch at the start gate, and neither starts its copy.
+ * choose different vmids. Both then find two copies with one epoch at the start gate, and neither starts its copy. A
+ * move keeps its `planned` vmid, although a deletion may since have freed an earlier one.
  */
 export function vmidInOtherCluster(
   guest: ProtectedGuest,
   cluster: string,
   guests: readonly { readonly vmid: number }[],
   outside: ReadonlySet<number>,
+  planned?: number,
 ): number | null {
   const isFree = (vmid: number): boolean =>
     vmid !== guest.vmid && !outside.has(vmid) && !guests.some((g) => g.vmid === vmid);
-  return copyVmids(guest, cluster).find(isFree) ?? null;
+  const vmids = copyVmids(guest, cluster);
+  return vmids.find((vmid) => vmid === planned && isFree(vmid)) ?? vmids.find(isFree) ?? null;
 }

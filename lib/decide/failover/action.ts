@@ -1,7 +1,7 @@
 /** Turns a failover whose gates have all passed into the action that is journaled, and describes it. Pure. */
 
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
@@ -11,6 +11,7 @@ import { transferDestination } from '../backups/keepers.ts';
 import { targetLabel } from '../copies/clusters-and-vmids.ts';
 import { copyName } from '../copies/names.ts';
 import type { GuestCase } from '../decision-input.ts';
+import { unusedCopies } from '../leftovers/unused-copies.ts';
 import { lossLabels } from '../placement/left-out.ts';
 import type { PlacementInput } from '../placement/placement-input.ts';
 import { fitOn } from '../placement/placement.ts';
@@ -40,7 +41,7 @@ export function actionOf(
     mode: request?.mode ?? 'automatic',
     from: current,
     target,
-    alternatives: isCopied ? [] : alternatives.slice(0, guest.failover.maxAttempts - 1),
+    alternatives: isCopied ? [] : [...alternatives],
     ...(config?.startup === undefined ? {} : { startup: config.startup }),
     ...(search.former === undefined ? {} : { former: search.former }),
     ...settingsOfAction(search, target),
@@ -76,6 +77,15 @@ export function describeAction(
     }),
   ];
   return [steps.join(', then '), ...(data.unseen == null ? [] : [data.unseen])].join('; ');
+}
+
+/** Names the copies that the move deletes first (act/failover/unused-copies.ts). */
+export function deletionSteps(input: GuestCase, action: FailoverAction): string[] {
+  if (!action.sourceAlive || action.volid !== null) return [];
+  const places = new Set([action.target, ...action.alternatives].map(nodeKey));
+  return unusedCopies(input)
+    .filter((copy) => places.has(nodeKey(copy)))
+    .map((copy) => `delete ${copyName(copy, input.guest.cluster)}, which never ran`);
 }
 
 function settingsOfAction(

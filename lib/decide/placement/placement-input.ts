@@ -46,6 +46,8 @@ export interface PlacementInput {
   /** Nodes that other members of the guest's `keepApart` groups use. */
   readonly apart: readonly OccupiedNode[];
   readonly isSick?: (target: Target) => boolean;
+  /** When a failover of this guest has last failed on the target; 0: not recently. */
+  readonly failedAt?: (target: Target) => number;
   /** The state with the nodes' maintenance; undefined: only Proxmox VE's own maintenance mode counts. */
   readonly state?: Pick<State, 'maintenance'> | undefined;
   /** The copy already exists as a standby: it needs no backup, disk space or new vmid. */

@@ -49,7 +49,7 @@ interface Candidate {
 /**
  * The nodes that can take the copy, and a reason for each that cannot. Nodes with capacity for the copy's full limits
  * come first, in inventory order or, with `placement: spread`, by free memory (ties in inventory order, unknown values
- * last). A sick node comes after all others.
+ * last). A node on which the guest has just failed follows them, and a sick node comes after all others.
  */
 export function choosePlacement(input: PlacementInput): Placement {
   const rejected: Placement['rejected'][number][] = [];
@@ -99,9 +99,11 @@ export function choosePlacement(input: PlacementInput): Placement {
     consider(home.target);
   const spread = guest.failover.placement === 'spread';
   const isSick = ({ target }: Candidate): boolean => input.isSick?.(target) === true;
+  const failedAt = ({ target }: Candidate): number => input.failedAt?.(target) ?? 0;
   found.sort(
     (a, b) =>
       Number(isSick(a)) - Number(isSick(b)) ||
+      failedAt(a) - failedAt(b) ||
       Number(isTight(a)) - Number(isTight(b)) ||
       (spread ? byFreeMemory(a, b) : 0),
   );

@@ -169,3 +169,4 @@
 'failover: list disks #*': vm-remains-runner-killed
 'notes: it has the addresses of home, so disconnect it before you start it, with `qm set * --delete net*` on pve* (*).': vm-restored-manually
 'start: hooks after': start-fails-everywhere
+'reconcile: hooks after': copy-never-answers

@@ -1,0 +1,113 @@
+/** A failover that ends before its copy serves runs its final steps once, when the copy first passes its checks. */
+
+import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { KINDS, playHome, type Home, type StoryStep } from '../../support/harness/one-guest.ts';
+
+function play(home: Home, steps: readonly StoryStep[]): Promise<void> {
+  const more = 'nodes: $plugs\nhooks: { after: [hooks/after.sh] }';
+  return playHome({ failover: 'auto: true, maxAttempts: 1', more, ...home }, [
+    ({ folder }) => {
+      mkdirSync(join(folder, 'inventory/hooks'));
+      writeFileSync(join(folder, 'inventory/hooks/after.sh'), '#!/bin/sh\n', { mode: 0o755 });
+    },
+    'cron',
+    ...steps,
+  ]);
+}
+
+/** Asserts how often the hook has run, and how often the copy was backed up. */
+function finished(times: number): StoryStep[] {
+  return [
+    ({ hooksRun }) => assert.equal(hooksRun.length, times),
+    `expect ${times} calls of /POST .*vzdump.*vmid=1000101/`,
+  ];
+}
+
+const LATE = ['break web on pve2', 'kill pve1', 'cron 5', 'expect error of web', ...finished(0)];
+const SERVES = ['fix web', 'cron', 'join', ...finished(1)];
+const STAYS_FINISHED = ['cron 3', 'wait 20m', 'cron', 'join', ...finished(1)];
+const NO_START = ['each start of 101 fails with no device', 'kill pve1', 'cron 4', 'tasks well'];
+
+for (const kind of KINDS)
+  test(`a late service gets its hook, its backup and a report of its data loss (${kind})`, () =>
+    play({ kind }, [
+      ...LATE,
+      ...SERVES,
+      ...STAYS_FINISHED,
+      String.raw`expect 1 mails of /changes since .* \(4 h.*\) are missing/`,
+      'expect onboot 1000101 on',
+    ]));
+
+test('the final steps outlast an acknowledgment, and a restart that does not help', () =>
+  play({}, [
+    ...LATE,
+    'run ack web',
+    'cron 5',
+    'expect 2 calls of /1000101.status.start/',
+    'expect running web on pve2',
+    ...finished(0),
+    ...SERVES,
+    ...STAYS_FINISHED,
+  ]));
+
+test('a pause postpones the final steps', () =>
+  play({}, [
+    ...LATE,
+    'run pause',
+    'fix web',
+    'cron 2',
+    ...finished(0),
+    'run unpause',
+    'cron',
+    'join',
+    ...finished(1),
+  ]));
+
+test('a hook that fails is reported, and is not repeated', () =>
+  play({}, [
+    ...LATE,
+    'hook after.sh exits 1',
+    ...SERVES,
+    ...STAYS_FINISHED,
+    'expect 1 mails of /exited with code 1/',
+  ]));
+
+test('a copy that starts late gets its final steps once', () =>
+  play({}, [...NO_START, 'cron 3', 'join', 'expect answers web', ...finished(1), ...STAYS_FINISHED]));
+
+test('a copy that starts late gets its final steps only when its service works', () =>
+  play({}, [
+    'break web on pve2',
+    ...NO_START,
+    'cron 3',
+    'expect running web on pve2',
+    ...finished(0),
+    ...SERVES,
+  ]));
+
+test('a copy that its owner starts after a manual failover gets its final steps', () =>
+  play({ failover: 'maxAttempts: 1' }, [
+    'each start of 101 fails with no device',
+    'kill pve1',
+    'cron 3',
+    'run failover web --confirm-off pve1 --yes',
+    'tasks well',
+    'start 1000101 by hand',
+    'cron 2',
+    'join',
+    ...finished(1),
+  ]));
+
+test('an original that recovers after a rolled-back move gets no final steps', () =>
+  play({}, [
+    'break web',
+    'cron 8',
+    'expect copies web 2',
+    'fix web',
+    'cron 3',
+    'expect running web on pve1',
+    ...finished(0),
+  ]));
