@@ -55,6 +55,8 @@ export interface DetailOptions extends CallOptions {
    * status is not read.
    */
   readonly statusMs?: number;
+  /** The guest fails its checks, so its tasks are read even if it is running, for `shutdown`. */
+  readonly isFailing?: boolean | undefined;
 }
 
 export interface KnownNode {

@@ -36,6 +36,11 @@ export function standstillOf({
   return qmpstatus === 'running' && version === undefined ? 'silent' : undefined;
 }
 
+/** Whether the VM is paused or asleep. A task that pauses it, such as a backup or a migration, holds a lock. */
+export function isPausedVm(reported: z.infer<typeof GuestStatusReply> | null, lock: string | null): boolean {
+  return lock === null && (reported?.qmpstatus === 'paused' || reported?.qmpstatus === 'suspended');
+}
+
 /** Undefined: QEMU does not report it. */
 export function diskCountersOf(
   { 'running-qemu': version, diskread, diskwrite }: z.infer<typeof GuestStatusReply>,
@@ -97,7 +102,7 @@ export async function isStoppedForBackup(
   { tasks, taskLog }: Pick<PveReads, 'tasks' | 'taskLog'>,
   callOptions?: CallOptions,
 ): Promise<boolean> {
-  if (last?.type !== 'qmshutdown' || last.user !== 'root@pam' || !last.ok) return false;
+  if (last?.type !== 'qmshutdown' || last.user !== 'root@pam') return false;
   const { startedAt: at = last.endedAt } = last;
   for (const task of await tasks(node, { type: 'vzdump', since: at - MAX_JOB_MS }, callOptions)) {
     const { startedAt, endedAt, upid } = task;

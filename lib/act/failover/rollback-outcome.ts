@@ -40,7 +40,12 @@ export function revertedOutcome(
 ): OperationOutcome {
   const { op } = context;
   const { from } = action;
-  const text = `${messageOf(cause)}${op.data.weStopped ? `; ${guestLabel(from)} is running on ${from.node} again` : ''}`;
+  // A guest that has not stopped was not started again, and may still be shutting down.
+  const hasStopped = stepsAt(op, 'stopSource').every(({ status }) => status !== 'failed');
+  const isBack =
+    op.data.weStopped &&
+    (hasStopped || op.steps.some(({ name, task }) => name === 'undo: source' && task !== null));
+  const text = `${messageOf(cause)}${isBack ? `; ${guestLabel(from)} is running on ${from.node} again` : ''}`;
   // A copy whose node failed is no evidence that the checks are wrong.
   const unverified = stepsAt(op, 'verify').filter(({ status }) => status === 'failed');
   if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)

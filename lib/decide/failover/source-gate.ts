@@ -77,7 +77,7 @@ export function whyStopCannotBeProven(view: ClusterView | undefined, copy: Copy)
 
 /** How the guest was stopped, if a planned move finds it stopped and leaves it so. Undefined: the copy is started. */
 export function sourceStoppedBy(
-  { request, verdict, observation, state, record }: GuestCase,
+  { guest, request, verdict, observation, state, record }: GuestCase,
   view: ClusterView,
   current: Copy,
 ): FailoverAction['stopped'] {
@@ -85,7 +85,7 @@ export function sourceStoppedBy(
   if (request?.mode !== 'planned' || detail?.status !== 'stopped') return undefined;
   if (verdict.kind !== 'stopped-by-hand') return 'by-itself';
   // The grace period after a reboot has this health too, whether or not an operator has stopped the guest itself.
-  const stop = manualStopReason(observation, current, null, { kept: state, record });
+  const stop = manualStopReason(observation, current, null, { guest, kept: state, record });
   return isGuestStoppedManually(verdict) || stop !== null ? 'by-hand' : 'by-itself';
 }
 

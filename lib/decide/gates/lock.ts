@@ -1,5 +1,5 @@
 /**
- * The gate for guests that a running or interrupted task has locked. They cannot be stopped, backed up or started.
+ * The gate for guests that a running or interrupted task has locked, and for paused VMs. They cannot be stopped, backed up or started.
  * Pure.
  */
 
@@ -44,6 +44,13 @@ export function lockGate({
         'wait for the restore; if it has failed, restore another backup over the VM',
         ...goBackAdvice({ guest, observation, record }, superseded),
       ].join(', or '),
+    );
+  // A stop would discard the VM's memory, and Proxmox VE refuses to shut it down.
+  if (detail?.isPaused === true)
+    return fail(
+      'lock',
+      `${where} is paused or asleep, so ProxWarden leaves it alone`,
+      `run \`${guestCommand(current, 'resume')}\` on ${node}`,
     );
   const lock = detail?.lock ?? null;
   if (lock === null) return null;

@@ -5,7 +5,7 @@
  */
 
 import { isTask } from '../../model/cluster/guest-kind.ts';
-import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
+import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -51,7 +51,8 @@ export function updateOutages(before: GuestState, after: GuestState, around: Out
   const others = recent.filter((outage) => outage !== open);
   // An inconclusive run has seen neither an outage nor its end.
   if (verdict.kind === 'inconclusive') return recent;
-  if (verdict.kind === 'stopped-by-hand') return others;
+  const isPaused = current !== null && detailOfCopy(around.observation, current)?.isPaused === true;
+  if (verdict.kind === 'stopped-by-hand' || isPaused) return others;
   const added = before.verdict?.kind === 'unhealthy' ? sinceLastRun(around) : 0;
   // A release before 0.6.0 opens an outage for each timeout of a slow guest.
   if (verdict.kind === 'healthy')

@@ -17,6 +17,12 @@ export function stallReason(observation: Observation, current: Copy | null): str
     : `the QEMU process of ${guestLabel(detail)} does not respond`;
 }
 
+/** Whether QEMU reports that it does not execute the guest, which explains any failed check. */
+export function isHalted(observation: Observation, copy: Copy): boolean {
+  const detail = detailOfCopy(observation, copy);
+  return detail?.standstill === 'no-room' || detail?.isPaused === true;
+}
+
 /** If there are several storages, it is not known which one is full. */
 export function fullStorageText({ storages = [] }: Pick<GuestDetail, 'storages'>): string {
   return storages.length === 0 ? 'its storage' : storages.join(' or ');

@@ -172,7 +172,17 @@ export function stoppedWithNode(
   return index !== -1 && next?.type === 'startall';
 }
 
-function isDuringStop(task: LastTask, stop: Pick<PowerTask, 'startedAt' | 'endedAt'>): boolean {
+/** Whether a guest's task began during a `stopall` of its node. */
+export function isInBulkStop({ powerTasks = [] }: ClusterView, node: string, startedAt: number): boolean {
+  return powerTasks.some(
+    (t) => t.node === node && t.type === 'stopall' && isDuringStop({ endedAt: startedAt }, t),
+  );
+}
+
+function isDuringStop(
+  task: Pick<LastTask, 'startedAt' | 'endedAt'>,
+  stop: Pick<PowerTask, 'startedAt' | 'endedAt'>,
+): boolean {
   const began = task.startedAt ?? task.endedAt;
   return began >= stop.startedAt && began <= (stop.endedAt ?? Number.POSITIVE_INFINITY);
 }

@@ -10,13 +10,14 @@ import { startGraceLeftMs } from '../health/start-times.ts';
 import { snapshotGate } from '../health/update-snapshot.ts';
 import { bootGate } from '../nodes/booting.ts';
 
-/** Null: the guest is not booting, updating or held for a snapshot. */
+/** Null: the guest is not paused, booting, updating or held for a snapshot. */
 export function whyLeftAlone(assessment: Assessment, situation: Situation): string | null {
   const { guest, copies } = assessment;
   const { observation, state, now } = situation;
   const record = state.containers[guest.name] ?? emptyGuestState();
   const input = { ...situation, ...assessment, record };
   const detail = copies.current === null ? undefined : detailOfCopy(observation, copies.current);
+  if (detail?.isPaused === true) return 'it is paused or asleep';
   const isRunning = detail?.status === 'running' && detail.standstill === undefined;
   const isBooting =
     detail?.starting !== undefined ||

@@ -19,6 +19,15 @@ export const LastTask = z.object({
 });
 export type LastTask = Readonly<z.infer<typeof LastTask>>;
 
+/** A shutdown whose task is still waiting (`endedAt` null) or has given up, or a reboot that is still waiting. */
+export const UnfinishedShutdown = z.object({
+  user: z.string(),
+  startedAt: z.number(),
+  endedAt: z.number().nullable(),
+  isReboot: z.literal(true).optional(),
+});
+export type UnfinishedShutdown = Readonly<z.infer<typeof UnfinishedShutdown>>;
+
 /** `unread`: why the read has failed. */
 export const UnreadTasks = z.object({ unread: z.string() });
 export type UnreadTasks = Readonly<z.infer<typeof UnreadTasks>>;

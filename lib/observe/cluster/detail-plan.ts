@@ -45,7 +45,7 @@ export interface DetailPlan {
   /** The possible target nodes of these guests: their listed nodes and their home nodes. */
   readonly targets: readonly Target[];
   /** By cluster: guests whose details are to be read from their own nodes. */
-  readonly details: ReadonlyMap<string, readonly { node: string; vmid: number }[]>;
+  readonly details: ReadonlyMap<string, readonly DetailRead[1][]>;
   /** By cluster: nodes with copies of guests that are not healthy or are in `focus`. */
   readonly troubled: ReadonlyMap<string, ReadonlySet<string>>;
   /** By cluster: nodes whose current copies are failing. */
@@ -63,7 +63,7 @@ interface PolledGuest extends Assessment {
   readonly isDue: boolean;
 }
 
-type DetailRead = [cluster: string, guest: { node: string; vmid: number }];
+type DetailRead = [cluster: string, guest: { node: string; vmid: number; isFailing?: boolean }];
 
 /** Chooses what to read for guests that are not healthy or have more than one copy. */
 export function planDetailReads(input: ObserveInput, observation: Observation): DetailPlan {
@@ -85,6 +85,8 @@ export function planDetailReads(input: ObserveInput, observation: Observation): 
     ...standbysOnTargets(due, input, observation),
     ...copiesOfRemovedGuests(input, observation),
     ...routineReads(polled, input, observation),
+    // Of several entries for one guest, the last applies.
+    ...polled.flatMap((each) => failingRunningCopy(each, observation)),
   ];
   const details = new Map<string, DetailRead[1][]>();
   for (const [cluster, guest] of reads) addTo(details, cluster, guest);
@@ -140,6 +142,17 @@ function copiesInDoubt(polled: PolledGuest, inventory: Inventory, { clusters }: 
       return mayBeBackupLock(entry?.lock) || entry?.status === 'stopped';
     })
     .map((copy) => [copy.cluster, copy]);
+}
+
+/** An operator may be shutting it down. */
+function failingRunningCopy(
+  { guest, verdict, copies: { current } }: PolledGuest,
+  { clusters, probes }: Observation,
+): DetailRead[] {
+  if (current === null || verdict.kind === 'healthy') return [];
+  const isRunning = listedAt(clusters[current.cluster], current)?.status !== 'stopped';
+  const isFailing = probes[guest.name]?.some(({ ok }) => !ok) === true;
+  return isRunning && isFailing ? [[current.cluster, { ...current, isFailing }]] : [];
 }
 
 /** Whether the state's cache of the guest's config is missing, or cannot be relied on even for one run. */

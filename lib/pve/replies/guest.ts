@@ -2,7 +2,7 @@
 
 import type * as z from 'zod';
 import { GuestKind, isTask, storedKind, isEffectiveRestore } from '../../model/cluster/guest-kind.ts';
-import { type LastTask } from '../../model/cluster/last-task.ts';
+import type { LastTask, UnfinishedShutdown } from '../../model/cluster/last-task.ts';
 import { firstConnectedNet } from '../../model/cluster/nets.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
@@ -19,6 +19,9 @@ const POWER_TASKS = ['start', 'stop', 'shutdown', 'reboot', 'suspend', 'resume']
 
 /** The errors with which a restore's task ends before it touches the guest (Proxmox's source). */
 const REFUSED_RESTORE = /backup belongs to another guest| - (?:protection mode enabled|vm is running)/;
+
+/** The errors with which a power task ends before it reaches the guest. */
+const REFUSED_POWER = /can't lock file|is locked|already running/;
 
 export function guestDetailFrom(input: {
   node: string;
@@ -110,6 +113,8 @@ export function lastPowerTask(
 ): LastTask | null {
   const ended = tasks
     .filter((task) => isTask(task, 'restore', ...POWER_TASKS) && task.endedAt !== null)
+    // A slow shutdown holds the lock, so a second request fails before the first one succeeds.
+    .filter((task) => !(isTask(task, 'stop', 'shutdown') && /can't lock file/.test(task.exitstatus ?? '')))
     .toSorted((a, b) => b.startedAt - a.startedAt);
   const stopped = (task: TaskListEntry | undefined): boolean =>
     isTask(task, 'restore', 'stop', 'shutdown', 'suspend') && isSuccessStatus(task.exitstatus);
@@ -128,6 +133,22 @@ export function lastPowerTask(
     ...(isSuccessStatus(exitstatus) || exitstatus === null ? {} : { error: exitstatus }),
     ...(ours && alone ? { ours } : {}),
   };
+}
+
+/** Null unless the newest power task that may have reached the guest is such a shutdown, and not with our own token. */
+export function unfinishedShutdown(
+  tasks: readonly TaskListEntry[],
+  { alone }: { readonly alone: boolean },
+): UnfinishedShutdown | null {
+  const [newest] = tasks
+    .filter((task) => isTask(task, 'restore', ...POWER_TASKS) && !REFUSED_POWER.test(task.exitstatus ?? ''))
+    // Another task that is still running may only be waiting for the shutdown's lock.
+    .filter((task) => task.endedAt !== null || isTask(task, 'shutdown', 'reboot'))
+    .toSorted((a, b) => b.startedAt - a.startedAt);
+  if (newest === undefined || isSuccessStatus(newest.exitstatus) || (newest.ours && alone)) return null;
+  const { user, startedAt, endedAt } = newest;
+  if (isTask(newest, 'shutdown')) return { user, startedAt, endedAt };
+  return endedAt === null ? { user, startedAt, endedAt, isReboot: true } : null;
 }
 
 /**
