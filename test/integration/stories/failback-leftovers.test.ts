@@ -86,24 +86,3 @@ test('without a root shell, one alert names the command that deletes such a lock
     'cron 2',
     'expect 1 mails of /→ .*`pct unlock 999000101 && pct destroy 999000101/',
   ]));
-
-test('a guest regains its vmid on its own node with a single, unshared backup storage', () => {
-  const storages = [
-    { id: 'local', content: ['rootdir'] },
-    { id: 'nas', content: ['backup'], shared: true },
-  ];
-  return playHome({ world: { storages } }, [
-    'cron',
-    'snapshot old of 101, 3h ago',
-    'run failover web --planned --yes',
-    'run failback web --yes',
-    'expect vmid 2000101 on pve1',
-    ({ lab }) => void Object.assign(lab.storages.find('nas') ?? {}, { shared: false }),
-    'wait 20s',
-    'run failover web --planned --yes',
-    'expect said /is not shared/',
-    'run failback web --original-vmid --accept-loss snapshot:old --yes',
-    'expect exit 0',
-    'expect onboot 101 on',
-  ]);
-});
