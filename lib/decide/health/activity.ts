@@ -43,7 +43,9 @@ export function usualWriteRateOf(
   observation: Observation,
   now: number,
 ): number | undefined {
-  if (current === null || firstFailureAt === null || activity !== undefined) return usualWriteRate;
+  // A first outage may begin with a crash, so the first average is taken while the guest is healthy.
+  const isDue = firstFailureAt === null ? usualWriteRate === undefined : activity === undefined;
+  if (current === null || !isDue) return usualWriteRate;
   const bytes = listedAt(observation.clusters[current.cluster], current)?.writtenBytes;
   const startedAt = detailOfCopy(observation, current)?.startedAt ?? now;
   if (bytes === undefined || now - startedAt < AVERAGE_AFTER_MS) return usualWriteRate;

@@ -92,3 +92,14 @@ for (const [limit, isFull] of [
     Object.assign(w.view.guests[0] ?? {}, { diskSize: GIB, diskUsed: GIB });
     assert.equal(fullDiskOf(w.observation, current) !== null, isFull);
   });
+
+for (const [known, expected] of [
+  [undefined, 3e6],
+  [1e6, 1e6],
+])
+  test(`a healthy guest's average writes are ${known === undefined ? 'recorded' : 'not renewed by each poll'}`, () => {
+    const w = world().changeDetail('pve1', 101, { startedAt: NOW - 600 * MINUTE });
+    Object.assign(w.view.guests[0] ?? {}, { writtenBytes: 3 * 600 * 60e6 });
+    const record = { ...emptyGuestState(), usualWriteRate: known };
+    assert.equal(usualWriteRateOf(record, current, w.observation, NOW), expected);
+  });
