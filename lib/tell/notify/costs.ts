@@ -22,7 +22,9 @@ export function failoverCost(each: readonly About[], now: number, others: readon
   if (known.length === 0) {
     if (each.some(({ obstacle, lostMs }) => obstacle !== undefined && lostMs === undefined))
       return 'No failover is possible now.';
-    return guestsOf(each) === '' ? '' : 'A failover loses the changes since the last backup.';
+    return guestsOf(each) === ''
+      ? ''
+      : 'The data loss of a failover is unknown, because the last backup could not be read.';
   }
   const whose = known.length < each.length + others.length ? ` of ${guestsOf(known)}` : '';
   const isUpTo = known.some(

@@ -173,13 +173,26 @@ function sectionOf(notices: readonly Notice[], all: readonly Notice[]): Section[
   });
   const common = { notices, first, about, each, hasEnded: hasEnded(first, all) };
   if (common.hasEnded) return [{ ...common, about: about && { ...about, state: 'past' }, steps: [] }];
-  const steps = nextSteps(notices);
+  const steps = withSharedWords(nextSteps(notices));
   const fallback = steps.length > 0 || first.urgency === 'info' ? null : defaultStep(about);
   if (fallback !== SEE_STATUS) return [{ ...common, steps: fallback === null ? steps : [fallback] }];
   // `status` would only repeat what this message advises.
   const advised = notices.map((notice) => ({ ...notice, ...withAdviceFirst(notice.text) }));
   if (advised.some(({ next }) => next !== undefined)) return sectionOf(advised, all);
   return [{ ...common, steps: all.some(({ next }) => next !== undefined) ? [] : [fallback] }];
+}
+
+/** Joins the steps that differ only in their last command, as those of guests with different backups do. */
+function withSharedWords(steps: readonly string[]): string[] {
+  const wordsOf = (step: string): string => /^(.*\brun )`proxwarden [^`]+`$/s.exec(step)?.[1] ?? step;
+  return [...groupBy(steps, wordsOf)].flatMap(([words, all]) =>
+    all.length === 1
+      ? all
+      : `${words}${listed(
+          all.map((step) => step.slice(words.length)),
+          Infinity,
+        )}`,
+  );
 }
 
 /** For a text that has a command, but no separate step. A short one is the step, because that keeps its subject. */

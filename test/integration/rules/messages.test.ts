@@ -305,6 +305,8 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
       failover(news(3, `pve1 is down, with ${isWrong ? '' : 'its guest '}web`, EVENT)),
     'a loss without a figure': (isWrong) =>
       outage(tell(3, {}, { text: `${ALARM}${isWrong ? '\nIt loses all since the last backup.' : ''}` })),
+    'an unknown loss although the backups can be read': (isWrong) =>
+      outage(tell(3, {}, { text: `${ALARM}${isWrong ? '\nThe data loss of a failover is unknown.' : ''}` })),
     'a week without its outage': (isWrong) =>
       failover(
         news(16, `ProxWarden has monitored your guests for a week\n${isWrong ? '' : '1 outage'}`, EVENT),

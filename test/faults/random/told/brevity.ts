@@ -109,7 +109,13 @@ export const superfluous = (trace: Trace): Found => found(trace, SUPERFLUOUS);
 
 const VAGUE: readonly Fault[] = [
   ['a guest is not called one', ({ text }) => /down, with (?!its guest|\d+ guests)/.test(text)],
-  ['the data loss has no figure', ({ text }) => text.includes('since the last backup')],
+  [
+    'the data loss has no figure',
+    ({ at, text }, trace) =>
+      text.includes('since the last backup') ||
+      (text.includes('data loss of a failover is unknown') &&
+        !between(trace, at - LAG_MS, at).some((truth) => has(truth, 'nas'))),
+  ],
   [
     'the node whose API is dead is not named',
     ({ at, text }, trace) =>
