@@ -246,6 +246,11 @@ async function play(story: Story, stage: Stage, step: (text: string) => Promise<
   if (minutes <= 12) assert.ok(serving() !== undefined, 'the guest stays down after a passing fault');
 
   if (!story.failsAgain || !isSettled() || elapsed() >= 60) return;
+  // One rare poll is too little to end the first outage.
+  for (let polls = elapsed() > DENSE ? 3 : 0; polls > 0; polls -= 1) {
+    await poll(...dense);
+    await step('wait 59s');
+  }
   // A cooldown must not delay the restart.
   for (const text of [
     'tasks well',

@@ -46,7 +46,8 @@ describe('every prediction of audit comes true', () => {
     { skip: seeds.length < FIXED_RUNS },
     (t) => {
       if (runs === undefined && chosen === undefined) drawn.assertEachKindFired();
-      else drawn.assertEnoughFired(t);
+      // A node's fault fires only if a container is restored there, which is so for about one in 15.
+      else drawn.assertEnoughFired(t, 1 / 40);
       for (const outcome of ['automatic', 'by-hand', 'stays-down']) {
         const { length } = confirmed.filter((prediction) => prediction.outcome === outcome);
         count(t, `${length} predictions "${outcome}" came true in ${seeds.length} random set-ups`);

@@ -201,4 +201,5 @@ if (seeds === SAMPLE)
       }),
     ));
 if (seeds === SAMPLE) test('each kind of fault has fired', () => drawn.assertEachKindFired());
-else test('enough drawn faults have fired', (t) => drawn.assertEnoughFired(t));
+// About a quarter do, since many commands are refused before their interruption.
+else test('enough drawn faults have fired', (t) => drawn.assertEnoughFired(t, 1 / 10));

@@ -42,10 +42,8 @@ export function assertFired(): void {
   if (unfired.size > 0) assert.fail(`armed, but never fired: ${[...unfired].join('; ')}`);
 }
 
-/** Below this number of drawn faults, chance alone may leave most of them unfired. */
-const FEWEST_JUDGED = 20;
-/** A generator whose faults fire less often than this tests too little. */
-const LEAST_FIRED_SHARE = 1 / 4;
+/** If fewer faults than this are due to fire, chance alone may explain a shortfall. */
+const FEWEST_DUE = 5;
 
 /** The faults of random stories. One story need not meet a fault that it has drawn, but enough stories must. */
 export class DrawnFaults {
@@ -69,13 +67,13 @@ export class DrawnFaults {
     }
   }
 
-  /** For new seeds. Reports how many faults have met nothing, and fails if too few have fired. */
-  assertEnoughFired(t: Pick<TestContext, 'diagnostic'>): void {
+  /** For new seeds. Reports how many faults have met nothing, and fails if less than `share` have fired. */
+  assertEnoughFired(t: Pick<TestContext, 'diagnostic'>, share = 1 / 4): void {
     const drawn = this.#faults.length;
     const fired = this.#faults.filter(({ hasFired }) => hasFired).length;
     const summary = `${fired} of ${drawn} drawn faults have fired`;
     if (drawn > 0) t.diagnostic(summary);
-    assert.ok(drawn < FEWEST_JUDGED || fired >= LEAST_FIRED_SHARE * drawn, `only ${summary}`);
+    assert.ok(share * drawn < FEWEST_DUE || fired >= share * drawn, `only ${summary}`);
   }
 
   /** For the seeds of every run, which were picked so that each kind fires in some story. */

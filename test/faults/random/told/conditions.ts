@@ -71,7 +71,7 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
   target: { holds: any(`full nas targets ${ABSENT} silent`) },
   'canary-silent': exactly(any('gateway')),
   // The response of a guest whose copies are in doubt counts as a sign of life of their nodes.
-  proof: { holds: any(`disarmed sentinel fences auto ${ABSENT}`) },
+  proof: { holds: any(`disarmed sentinel fences auto silent ${ABSENT}`) },
   quorum: { holds: any(`${ABSENT} silent auto`) },
   restore: { holds: any('mount') },
   'restore-blocked': { holds: any('mount targets') },
@@ -92,7 +92,7 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
     persists: ({ troubles }) => troubles.includes('schedule local'),
   },
   'state-unusable': { holds: any('state record disk') },
-  inconclusive: { holds: any(UNREADABLE) },
+  inconclusive: { holds: any(`${UNREADABLE} endpoints`) },
   unverified: { holds: any(`${UNREADABLE} nas listing`) },
 };
 

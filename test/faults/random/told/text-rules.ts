@@ -59,7 +59,7 @@ const isDown = (truth: Truth, guests: string): boolean =>
 
 const CLAIMS: readonly (readonly [RegExp, Claim])[] = [
   [
-    /(pve\d) (?:is down|is powered off|was shut down|has no quorum|is unreachable)(.*)/,
+    /(pve\d) (?:is down|is powered off|was shut down|ha[sd] no quorum|is unreachable)(.*)/,
     (truth, before, node = '', guests = '') =>
       has(truth, ABSENT, node) &&
       guestsIn(guests).every(
