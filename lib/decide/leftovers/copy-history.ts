@@ -4,7 +4,7 @@
  */
 
 import { isTask, isEffectiveRestore } from '../../model/cluster/guest-kind.ts';
-import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { detailOfCopy, lineAt } from '../../model/cluster/guest-lookup.ts';
 import { knownTask } from '../../model/cluster/last-task.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Handover, LastRun } from '../../model/copies/handover.ts';
@@ -57,7 +57,7 @@ export function copyHistory(input: HistoryInput): CopyHistory {
     return { kind: isRelated ? 'forgotten' : 'unrelated', lastRun: logged };
   }
   const { kind, at } = found;
-  const usedBy = found.usedBy ?? own.findLast((task) => task.startedAt > at && mayChangeData(task))?.type;
+  const usedBy = found.usedBy ?? useSince(input, own, found);
   // A node failure leaves no task that stops the copy.
   const hasFailed = kind === 'partial' && usedBy === undefined && logged?.event !== 'stop';
   const { cluster, node, vmid, epoch } = current;
@@ -69,6 +69,19 @@ export function copyHistory(input: HistoryInput): CopyHistory {
     heir: { cluster, node, vmid, epoch },
     lastRun: hasFailed ? { event: 'failover', at } : logged,
   };
+}
+
+/** What has used the old copy since its handover, which may have been recorded before a start that left no task. */
+function useSince(
+  { observation, old }: HistoryInput,
+  own: readonly Task[],
+  { kind, at }: Pick<Handover, 'kind' | 'at'>,
+): string | undefined {
+  const hasRun = kind === 'unstarted' && lineAt(observation.clusters[old.cluster], old)?.ran !== undefined;
+  return (
+    own.findLast((task) => task.startedAt > at && mayChangeData(task))?.type ??
+    (hasRun ? 'not logged' : undefined)
+  );
 }
 
 /** A request to the HA manager changes nothing itself: a start that follows has a separate task. */

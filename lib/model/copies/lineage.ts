@@ -56,6 +56,8 @@ export const Lineage = z.object({
   adopted: z.number().int().optional(),
   /** The copy was a standby, and this is the task that started its last test. */
   tested: z.string().optional(),
+  /** A poll has seen the copy running, although its node's task log shows no start. */
+  ran: z.literal('yes').optional(),
 });
 export type Lineage = z.infer<typeof Lineage>;
 
@@ -104,13 +106,16 @@ const FIELDS = [
   'kept',
   'adopted',
   'tested',
+  'ran',
 ] as const;
 
 /** Writes the line: `proxwarden-lineage: container=dns cluster=home …`. */
 export function formatLineage(line: Lineage): string {
+  // Releases before 0.11.0 ignore `ran`. With `stopped`, they too never conclude that the copy has not run.
+  const written: Lineage = line.ran === undefined ? line : { ...line, stopped: 'by-hand' };
   return formatNotesLine(
     PREFIX,
-    FIELDS.map((field) => [field, line[field]]),
+    FIELDS.map((field) => [field, written[field]]),
   );
 }
 
@@ -118,6 +123,7 @@ export function formatLineage(line: Lineage): string {
 export function parseLineage(description: string): Lineage | null {
   const values = parseNotesLine(description, PREFIX);
   if (values === null) return null;
+  if (values.has('ran')) values.delete('stopped');
   const parsed = Lineage.safeParse({
     ...Object.fromEntries(values),
     vmid: Number(values.get('vmid')),

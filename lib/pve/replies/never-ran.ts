@@ -14,6 +14,7 @@ const CLOCK_SLACK_MS = 60_000;
 export function neverRanFrom(line: Lineage | null, tasks: readonly TaskListEntry[]): GuestDetail['neverRan'] {
   // Such lines take over without a start.
   if (line?.phase !== 'live' || (line.stopped ?? line.was ?? line.adopted) !== undefined) return undefined;
+  if (line.ran !== undefined) return undefined;
   const [origin] = tasks
     .filter((task) => isEffectiveRestore(task) || task.upid === line.tested)
     .toSorted((a, b) => b.startedAt - a.startedAt);

@@ -128,6 +128,50 @@ for (const [why, steps] of Object.entries(STAYS_STOPPED))
       'expect onboot 101 off',
     ]));
 
+const SEEN_WITHOUT_TASK = [repairCopy, 'wait 1m', 'start 1000101 without a task', 'cron'];
+const NO_NOTES = 'always /PUT .nodes.pve2.*1000101.config/ answers 500 busy';
+for (const [who, before, after] of [
+  ['this host', [], []],
+  ['this host, which cannot write its notes', [NO_NOTES], []],
+  ['a host that has lost its state', [], ['wipe state']],
+  ['another host', [], ['as b']],
+  ['another host, during a pause', ['run pause --reason test'], ['as b']],
+  ['another host, after a write that was repeated', [NO_NOTES], ['no faults', 'cron', 'as b']],
+] as const)
+  for (const kind of KINDS)
+    test(`a copy (${kind}) that was seen running without a task stays the current one for ${who}`, () =>
+      playHome({ ...ONE_TARGET, kind }, [
+        ...FAILED,
+        ...before,
+        ...SEEN_WITHOUT_TASK,
+        'crash 1000101',
+        ...after,
+        ...RETURN,
+        'cron',
+        'expect 0 calls of /pve1.*101.status.start/',
+        'expect onboot 101 off',
+        'expect 0 mails of /never ran/',
+      ]));
+
+test('the line of such a copy voids the proof of releases that ignore `ran`', () =>
+  playHome(ONE_TARGET, [
+    ...FAILED,
+    ...SEEN_WITHOUT_TASK,
+    'expect notes of guest 1000101 /phase=live .*stopped=by-hand .*ran=yes/',
+  ]));
+
+test('the task log of a copy is read once, and an ordinary copy’s notes stay as they are', () =>
+  playHome(AUTOMATIC, [
+    'cron',
+    'kill pve1',
+    'cron 5',
+    'expect running web on pve2',
+    'expect at most 9999 reads',
+    'cron 3',
+    'expect no reads of /tasks.*vmid=1000101/',
+    'expect notes of guest 1000101 /^(?!.*ran=yes)/',
+  ]));
+
 for (const stop of ['stop 101 by hand', 'crash 101'])
   test(`the move of a stopped guest stands (${stop})`, () =>
     playHome({ config: { onboot: '0' } }, [
@@ -173,6 +217,29 @@ for (const [folder, before, failover, after] of [
       'expect running web on pve1',
     ]);
   });
+
+test('a copy that has served without a task is started again by its node of a mutual pair', () => {
+  const { world, inventory } = loadScenario('mutual-plain');
+  return playSteps(new Stage(world, { inventory }), [
+    ...BOTH,
+    breakStarts,
+    'kill pve1',
+    ...BOTH,
+    'as pve2',
+    'run fence confirm pve1',
+    'cron',
+    'expect nothing runs of web',
+    ({ labs }) => labs.of('pve2').editConfig(10_000_101, (text) => text.replace('vmbr9', 'vmbr0')),
+    'wait 1m',
+    'start 10000101 without a task',
+    'cron',
+    'crash 10000101',
+    'revive pve1',
+    ...BOTH,
+    ...BOTH,
+    'expect running web on pve2',
+  ]);
+});
 
 /** Host b polls while the copy's line is live. The proof expires, and its repetition finds the address in use. */
 function pollDuringTakeover(stage: Stage): void {
