@@ -42,11 +42,18 @@ export function updateStartHistory(
   const { first, last, took = [] } = starts ?? {};
   if (answers) {
     if (last === undefined) return first === undefined ? starts : { took };
+    // After a later start or a move, the response is not that of the start which was seen.
+    const isSameStart =
+      Math.max(started ?? 0, record.ownStartAt ?? 0, record.current?.since ?? 0) <= last + SLACK_MS;
     // An implausible duration means that the clock was changed, and is discarded.
     const ms = now - last;
-    return { took: ms >= 0 && ms <= 2 * MAX_START_MS ? [...took, ms].slice(-HISTORY_LENGTH) : took };
+    return {
+      took: isSameStart && ms >= 0 && ms <= 2 * MAX_START_MS ? [...took, ms].slice(-HISTORY_LENGTH) : took,
+    };
   }
-  if (started === undefined || started < (lastHealthyAt ?? 0) - SLACK_MS) return starts;
+  // A guest that has stopped again has not responded after that start. One that still runs is seen by the next poll.
+  if (started === undefined) return starts && { took, ...(first === undefined ? {} : { first }) };
+  if (started < (lastHealthyAt ?? 0) - SLACK_MS) return starts;
   // After ProxWarden's own starts `verify` does the waiting, so a copy without an earlier start gets no extra time.
   const counts = first !== undefined || took.length > 0 || !isStartedByProxWarden(record, started);
   // A service that was failing before its start may keep failing for another reason, so such a start is not measured.
