@@ -10,7 +10,7 @@ import type { ObserveInput } from './input.ts';
 /** Tailscale and similar networks route these addresses in a separate table, so the main one's gateway says nothing. */
 const OVERLAY_NETWORK = '100.64.0.0/10';
 
-/** Adds `host` if a running guest may be stopped next. The nodes have just responded, so the kernel knows the gateway. */
+/** Adds `host` if a running guest may be stopped next. The nodes have just responded, so the kernel knows the next hop. */
 export async function withHostMacs(
   { inventory, runtime, state, focus }: ObserveInput,
   observation: Observation,
@@ -24,7 +24,7 @@ export async function withHostMacs(
   const gateways = await Promise.all(
     views.map(async ({ cluster }) => {
       const endpoints = inventory.clusters[cluster]?.endpoints ?? [];
-      const [mac, ...others] = await Promise.all(endpoints.map((url) => gatewayMac(runtime, hostIn(url))));
+      const [mac, ...others] = await Promise.all(endpoints.map((url) => nextHopMac(runtime, hostIn(url))));
       return mac != null && others.every((other) => other === mac) ? [[cluster, mac] as const] : [];
     }),
   );
@@ -32,9 +32,9 @@ export async function withHostMacs(
   return { ...observation, host: { macs, gateways: Object.fromEntries(gateways.flat()) } };
 }
 
-/** Null: it is unknown, or the host needs no gateway. */
-async function gatewayMac(runtime: Runtime, host: string): Promise<string | null> {
-  const { address = null, gateway = null } = (await runtime.route?.(host)) ?? {};
-  if (gateway === null || isInNetwork(address ?? '', OVERLAY_NETWORK)) return null;
-  return (await runtime.route?.(gateway))?.mac ?? null;
+/** The gateway, or else the endpoint's own machine, which may be a reverse proxy. Null: unknown, as with IPv6. */
+async function nextHopMac(runtime: Runtime, host: string): Promise<string | null> {
+  const { address = null, gateway = null, mac = null } = (await runtime.route?.(host)) ?? {};
+  if (isInNetwork(address ?? '', OVERLAY_NETWORK)) return null;
+  return gateway === null ? mac : ((await runtime.route?.(gateway))?.mac ?? null);
 }

@@ -25,8 +25,19 @@ function routed(mac: string | null, hosts = /./, address?: string): StoryStep {
   };
 }
 
+/** The endpoints at those addresses are on this host's own network, and have that MAC address. */
+function proxied(mac: string, hosts = /./): StoryStep {
+  return (stage) => {
+    const { program } = stage;
+    const route = (host: string) =>
+      Promise.resolve({ address: host, nameServers: [], mac: hosts.test(host) ? mac : null, gateway: null });
+    stage.program = (start) => program({ ...start, runtime: { ...start.runtime, route } });
+  };
+}
+
 const NEEDS: Readonly<Record<string, readonly [Home, ...StoryStep[]]>> = {
   'its gateway': [{}, routed(WEB_MAC)],
+  'its reverse proxy': [{}, proxied(WEB_MAC)],
   'its own host': [{ world: { runnerIn: 'web' } }],
 };
 
@@ -93,3 +104,11 @@ for (const [name, route] of Object.entries({
 }))
   test(`a gateway ${name} prevents nothing`, () =>
     playHome(AUTOMATIC, [route, 'cron', 'run failover web --planned --yes', 'expect running web on pve2']));
+
+test('a reverse proxy that serves only one of the endpoints is moved', () =>
+  playHome({}, [
+    proxied(WEB_MAC, /\.11$/),
+    'cron',
+    'run failover web --planned',
+    'expect running web on pve2',
+  ]));
