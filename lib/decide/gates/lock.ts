@@ -7,6 +7,7 @@ import { unlockAdvice } from '../../model/cluster/backup-lock.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
+import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { Gate } from '../../model/decision.ts';
 import { limitForSize } from '../../model/task-limit.ts';
 import { HOUR_MS } from '../../util/units.ts';
@@ -14,7 +15,7 @@ import { isEmptiedVm } from '../copies/half-restored.ts';
 import { goBackAdvice } from '../copies/unsettled.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, waitGate, pass } from '../gate.ts';
-import { runningMigration } from '../health/migration.ts';
+import { mayHaveMovedAway, movedAwayAdvice, runningMigration } from '../health/migration.ts';
 
 /**
  * A backup that takes longer than this while its guest is down may be hung, perhaps on an unresponsive storage, and
@@ -52,8 +53,8 @@ export function lockGate({
       `${where} is paused or asleep, so ProxWarden leaves it alone`,
       `run \`${guestCommand(current, 'resume')}\` on ${node}`,
     );
-  const lock = detail?.lock ?? null;
-  if (lock === null) return null;
+  if (detail?.lock == null) return null;
+  const { lock } = detail;
   // Removing this lock would discard the VM's saved memory.
   if (lock === 'suspended')
     return fail(
@@ -70,19 +71,20 @@ export function lockGate({
     return fail(
       'lock',
       `${where} is still locked by an interrupted backup`,
-      unlockAdvice(current, detail?.status),
+      unlockAdvice(current, detail.status),
     );
   // The backup ends before the guest is stopped (act/backup/backup-queue.ts).
   if (backup !== undefined && request !== undefined && request.backup === undefined)
     return pass('lock', `a backup of ${where} is running; the failover waits for it`);
   if (backup !== undefined) {
-    const hungMs = limitForSize(HUNG_BACKUP_MS, detail === undefined ? null : volumeBytes(detail.config));
+    const hungMs = limitForSize(HUNG_BACKUP_MS, volumeBytes(detail.config));
     const gate = now - (record.firstFailureAt ?? now) < hungMs ? waitGate : fail;
     return gate('lock', `a backup of ${where} is running`, 'wait for the backup to finish, or stop its task');
   }
-  return fail(
-    'lock',
-    `${where} is locked (${lock})`,
-    `wait for the task that holds the lock; if there is none, run \`${guestCommand(current, 'unlock')}\` on ${node}`,
-  );
+  return fail('lock', `${where} is locked (${lock})`, foreignLockAdvice(guest.name, detail));
+}
+
+function foreignLockAdvice(name: string, detail: GuestDetail): string {
+  const wait = `wait for the task that holds the lock; if there is none, run \`${guestCommand(detail, 'unlock')}\` on ${detail.node}`;
+  return mayHaveMovedAway(detail) ? `${movedAwayAdvice(name)}. Otherwise ${wait}` : wait;
 }

@@ -4,7 +4,7 @@ import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import { limitForSize } from '../../model/task-limit.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
@@ -19,6 +19,15 @@ interface RunningMigration {
   readonly next: string;
   /** Until when it explains that the guest is down (epoch ms); null: it does not. */
   readonly until: number | null;
+}
+
+/** A migration to another cluster leaves its source stopped and locked. A start would run the guest twice. */
+export function mayHaveMovedAway({ lock, status }: GuestDetail): boolean {
+  return lock === 'migrate' && status === 'stopped';
+}
+
+export function movedAwayAdvice(name: string): string {
+  return `if you have moved ${name} out of the cluster, set \`mode: off\` for it in the inventory`;
 }
 
 /** Null: no node reports a running migration of this copy. */

@@ -14,8 +14,10 @@ export interface OldDisk {
   readonly volume: Volume;
   /** The owner: `belongs to the retired CT 101 on pve1`, or `not referenced by any config`. */
   readonly whose: string;
-  /** The command with which an operator inspects the disk on its node, without writing to it. */
+  /** The command with which an operator inspects the disk on its node. */
   readonly look: string;
+  /** What that command shows or hides, and how to undo it; absent: it mounts nothing. */
+  readonly afterward?: string;
 }
 
 /** The guest's volumes that belong neither to the current copy nor to one that is being created. */
@@ -54,31 +56,41 @@ export function oldDisks(
           named && owner !== undefined
             ? `belongs to the retired ${copyName(owner, guest.cluster)}`
             : 'not referenced by any config',
-        look: isOfVm
-          ? `fdisk -l "$(pvesm path ${volume.volid})"`
+        ...(isOfVm
+          ? { look: `fdisk -l "$(pvesm path ${volume.volid})"` }
           : named
-            ? `pct mount ${volume.vmid}`
-            : inspectCommand(volume.volid, storage?.type ?? 'unknown'),
+            ? containerInspection(volume.vmid)
+            : volumeInspection(volume.volid, storage?.type ?? 'unknown')),
       },
     ];
   });
 }
 
-/** The command for each kind of storage (pvesm knows where a volume is; unmeasured for all but directories). */
-function inspectCommand(volid: string, type: string): string {
+type Inspection = Pick<OldDisk, 'look' | 'afterward'>;
+
+function containerInspection(vmid: number): Inspection {
+  return {
+    look: `pct mount ${vmid}`,
+    afterward: `then run \`pct unmount ${vmid}\`, because its lock blocks \`cleanup\``,
+  };
+}
+
+/** Not /mnt itself, which would hide the node's shares in /mnt/pve. */
+const MOUNT_POINT = '/mnt/old-disk';
+
+/**
+ * The command for each kind of storage, which writes nothing. After a power cut the ext4 journal is dirty: with `ro`
+ * alone, the mount replays it on a logical volume, and fails on an image.
+ */
+function volumeInspection(volid: string, type: string): Inspection {
   const path = `"$(pvesm path ${shellWord(volid)})"`;
-  switch (type) {
-    case 'lvm':
-    case 'lvmthin':
-      return `lvchange -ay ${path} && mount -o ro ${path} /mnt`;
-    case 'zfspool':
-      return `ls ${path}`;
-    case 'dir':
-    case 'nfs':
-    case 'cifs':
-    case 'btrfs':
-      return `mount -o ro,loop ${path} /mnt`;
-    default:
-      return `pvesm path ${shellWord(volid)}`;
-  }
+  const mount = (before: string, options: string): Inspection => ({
+    look: `${before}mkdir -p ${MOUNT_POINT} && mount -o ${options} ${path} ${MOUNT_POINT}`,
+    afterward: `that skips the journal, so after a power cut the last changes may be missing or appear damaged; then run \`umount ${MOUNT_POINT}\``,
+  });
+  if (type === 'zfspool' || volid.endsWith('.subvol')) return { look: `ls ${path}` };
+  if (type === 'lvm' || type === 'lvmthin') return mount(`lvchange -ay ${path} && `, 'ro,noload');
+  return ['dir', 'nfs', 'cifs', 'btrfs'].includes(type)
+    ? mount('', 'ro,noload,loop')
+    : { look: `pvesm path ${shellWord(volid)}` };
 }

@@ -11,8 +11,9 @@ export function diskLines(disks: readonly OldDisk[], problems: readonly string[]
         ? 'no leftover disks of earlier copies'
         : 'no leftover disks of earlier copies found, but some disks could not be listed',
     ];
-  return disks.flatMap(({ container, volume: { node, volid, size, at }, whose, look }) => [
+  return disks.flatMap(({ container, volume: { node, volid, size, at }, whose, look, afterward }) => [
     `${container}: ${volid} on ${node}, ${formatSize(size)}${at === null ? '' : `, created ${formatAgo(at, now)}`}, ${whose}`,
     `  to inspect it on ${node}: ${look}`,
+    ...(afterward === undefined ? [] : [`  ${afterward}`]),
   ]);
 }

@@ -87,3 +87,13 @@ test('with space for both, the failback leaves the old disk', () =>
       ({ lab }) => assert.equal(lab.storages.disks.filter(({ node }) => node === 'pve1').length, 2),
     ],
   ));
+
+test('an old disk is mounted without its journal, beside the shares in /mnt/pve', () =>
+  afterMove(
+    200_000,
+    ['VM.Config.Disk'],
+    [
+      'run reconcile --disks',
+      'expect said /mount -o ro,noload,loop .* .mnt.old-disk\\n.*skips the journal.*umount .mnt.old-disk/',
+    ],
+  ));

@@ -4,12 +4,14 @@ import { isFrequentJob, jobIntervalMs } from '../../../../decide/backups/job-int
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import type { GuestView } from '../../../../model/cluster/observation.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
+import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
+import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
 import { listed } from '../../../../util/text.ts';
-import { DAY_MS, formatDuration } from '../../../../util/units.ts';
+import { DAY_MS, formatDuration, HOUR_MS } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 import { FREQUENT_RETENTION } from './frequent-plan.ts';
-import { jobRetention, maxRetainedCount } from './retention.ts';
+import { jobRetention, maxRetainedCount, retentionPolicyOf, retentionText } from './retention.ts';
 
 export function checkFrequentJobs({ clusters }: DoctorContext): DoctorFinding[] {
   return clusters.flatMap((cluster) => {
@@ -43,18 +45,71 @@ function checkCostlyGuests(cluster: ClusterContext, job: BackupJob, about: Subje
     const text = `job ${job.id} reads all of ${listed(labels)} in every run, which loads the disks and delays the other backups`;
     return guests.length === 0 ? [] : [finding('backup-job-costly', about, text, fix, commands)];
   };
+  const unsaved = containers.flatMap(({ guest, at }) =>
+    at !== null && others.some(({ vmid }) => vmid === at.vmid) && !hasOtherJob(cluster, guest, at.vmid)
+      ? [{ vmid: at.vmid, maxAgeMs: guest.backup.maxAgeMs }]
+      : [],
+  );
+  const schedule = slowerSchedule(Math.min(...unsaved.map(({ maxAgeMs }) => maxAgeMs)));
+  const creation =
+    unsaved.length === 0 || schedule === null
+      ? []
+      : [
+          creationCommand(
+            job,
+            unsaved.map(({ vmid }) => vmid),
+            schedule,
+          ),
+        ];
+  const first = creation.length === 0 ? '' : 'create a slower job for the guests that have no other, then ';
   const vmids = others.map(({ vmid }) => vmid);
   const exclusion = `pvesh set /cluster/backup/${job.id} --exclude ${[...(job.excluded ?? []), ...vmids].join(',')}`;
   return [
-    ...(job.byVmid || job.pool !== null
-      ? report(others, 'remove these guests from the job (Datacenter → Backup)', [])
-      : report(others, 'exclude these guests; on a node, run:', [exclusion])),
+    ...(schedule === null
+      ? report(
+          others,
+          'keep the guests in the job, because backup.maxAge needs it; move containers to a storage with snapshots, and start the VMs',
+          [],
+        )
+      : job.byVmid || job.pool !== null
+        ? report(others, `${first}remove these guests from the job (Datacenter → Backup)`, creation)
+        : report(others, `${first}exclude these guests; on a node, run:`, [...creation, exclusion])),
     ...report(
       costly.filter((guest) => ownerOf(guest) !== undefined),
       'move the guest back, or delete its old copy with `cleanup`:',
       owners.map((owner) => `proxwarden failback ${owner}`),
     ),
   ];
+}
+
+/** Another frequent job does not count, since it gets the same advice. */
+function hasOtherJob({ name, facts }: ClusterContext, guest: ProtectedGuest, vmid: number): boolean {
+  const storages = backupStoragesIn(guest, name);
+  return (facts.jobs ?? []).some(
+    (job) =>
+      job.enabled &&
+      job.guests.includes(vmid) &&
+      storages.includes(job.storage ?? '') &&
+      !isFrequentJob(job) &&
+      jobIntervalMs(job) <= guest.backup.maxAgeMs,
+  );
+}
+
+/** Null: only a frequent job keeps a backup that recent. */
+function slowerSchedule(maxAgeMs: number): string | null {
+  return maxAgeMs > DAY_MS ? '03:00' : maxAgeMs > HOUR_MS ? 'hourly' : null;
+}
+
+/** The new job keeps the old one's retention, since it prunes the same backups. */
+function creationCommand(
+  { storage, retention }: BackupJob,
+  vmids: readonly number[],
+  schedule: string,
+): string {
+  const keep = retention === null ? null : retentionPolicyOf(retention);
+  const prune =
+    retention === null ? '' : ` --prune-backups ${keep === null ? 'keep-all=1' : retentionText(keep)}`;
+  return `pvesh create /cluster/backup --vmid ${vmids.join(',')} --storage ${storage ?? 'local'} --schedule ${schedule} --mode snapshot --compress zstd${prune}`;
 }
 
 /** Each job prunes all backups of a guest on its storage, so a nightly `keep-last=7` leaves seven runs of another job. */

@@ -6,6 +6,7 @@
 import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
 import { problemAdvice } from '../../../../decide/copies/problem-advice.ts';
 import { fullDiskOf, fullDiskText, resizeCommand } from '../../../../decide/health/full-disk.ts';
+import { mayHaveMovedAway, movedAwayAdvice } from '../../../../decide/health/migration.ts';
 import { probesPass } from '../../../../decide/health/verdict.ts';
 import { removeHaEntryCommand } from '../../../../decide/remedies/ha-entries.ts';
 import { unlockCommands } from '../../../../model/cluster/backup-lock.ts';
@@ -86,18 +87,19 @@ function lockFinding({ view, facts }: ClusterContext, detail: GuestDetail, about
       ),
       level: 'warn',
     };
+  const ifMoved = mayHaveMovedAway(detail) ? `${movedAwayAdvice(about.name)}. Otherwise, ` : '';
   return finding(
     'container-locked',
     about,
     `${what}, so it cannot be backed up, stopped or started`,
-    `if no task is using the guest (a crash can leave a stale lock), run on ${node}:`,
+    `${ifMoved}if no task is using the guest (a crash can leave a stale lock), run on ${node}:`,
     staleLock === true ? unlockCommands(detail, detail.status) : [guestCommand(detail, 'unlock')],
   );
 }
 
 function checkCondition(
   cluster: ClusterContext,
-  { guest, at, detail, copies, isProtected }: GuestContext,
+  { guest, at, detail, copies, verdict, isProtected }: GuestContext,
   { facts }: DoctorContext,
   about: Subject,
 ): DoctorFinding[] {
@@ -143,6 +145,7 @@ function checkCondition(
   if (detail.lock !== null && !isHibernated && isProtected) found.push(lockFinding(cluster, detail, about));
   const task = knownTask(detail);
   const mayBeReplaced = isRetired(detail) || copies.problems.length > 0;
+  const mayRunElsewhere = mayHaveMovedAway(detail) || verdict.kind === 'healthy';
   if (detail.status === 'stopped' && !isHibernated && !detail.template)
     found.push(
       finding(
@@ -151,8 +154,10 @@ function checkCondition(
         `${guestLabel(detail)} is stopped${task === null ? '' : ` (${task.type} by ${task.user})`}; ProxWarden does not restart or fail over a manually stopped guest`,
         mayBeReplaced
           ? `do not start it while another copy may be in use; \`proxwarden decide ${guest.name} --explain\` shows what is known`
-          : `set mode: off, or start the guest on ${at?.node ?? 'its node'}:`,
-        mayBeReplaced ? [] : [guestCommand(detail, 'start')],
+          : mayRunElsewhere
+            ? `${movedAwayAdvice(guest.name)}; do not start it while it may be running elsewhere`
+            : `set mode: off, or start the guest on ${at?.node ?? 'its node'}:`,
+        mayBeReplaced || mayRunElsewhere ? [] : [guestCommand(detail, 'start')],
       ),
     );
   if (isProtected && !guest.failover.auto)
