@@ -3,10 +3,10 @@
  * start nothing, and leave it to power off afterwards.
  */
 
+import { IGNORED_AFTER_MS } from '../../decide/health/shutting-down.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
 import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
-import { passesWithoutService } from '../../model/inventory/status-only-check.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { FailedError, orUnknown } from '../../util/errors.ts';
@@ -16,8 +16,6 @@ import { probeOnce } from '../operation/recheck.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
 const POLL_INTERVAL_MS = 5_000;
-/** A service may be the last to end. One that still responds this long after the request has ignored it. */
-const IGNORED_AFTER_MS = 4 * MINUTE_MS;
 /** Applies if `rebootGrace` is shorter. Home Assistant OS may need seven minutes. */
 const MIN_LIMIT_MS = 10 * MINUTE_MS;
 
@@ -41,7 +39,7 @@ export async function waitForSlowShutdown(
     async read() {
       const now = await orUnknown(api.guestDetail(node, vmid, { signal }), signal);
       if (now?.status === 'stopped') return 'stopped';
-      const isDue = elapsedMs() >= (passesWithoutService(guest) ? limitMs : IGNORED_AFTER_MS);
+      const isDue = elapsedMs() >= IGNORED_AFTER_MS;
       return isDue && probesPass(guest, await probeOnce(context)) ? 'serving' : 'stopping';
     },
     isDone: (seen) => seen !== 'stopping',

@@ -16,6 +16,9 @@ import { isInBulkStop } from '../nodes/shutdown.ts';
 /** A task that begins further in the future has a wrong time, which must not extend the grace period. */
 const CLOCK_SLACK_MS = 5 * MINUTE_MS;
 
+/** Some checks pass until a guest is off. One that still passes them this long after a shutdown began has ignored it. */
+export const IGNORED_AFTER_MS = 4 * MINUTE_MS;
+
 export interface ShutdownInput {
   readonly guest: ProtectedGuest;
   readonly observation: Observation;
@@ -34,7 +37,10 @@ export function shutdownInEffect(input: ShutdownInput): UnfinishedShutdown | nul
   if (isInBulkStop(view, current.node, shutdown.startedAt)) return null;
   const until = shutdown.startedAt + guest.rebootGraceMs;
   // A guest that has served since the task ended has ignored it.
-  const ignoredFrom = passesWithoutService(guest) ? until : (shutdown.endedAt ?? Infinity);
+  const ignoredFrom = Math.max(
+    shutdown.endedAt ?? Infinity,
+    passesWithoutService(guest) ? shutdown.startedAt + IGNORED_AFTER_MS : 0,
+  );
   if ((record?.lastHealthyAt ?? 0) > ignoredFrom) return null;
   // The guest may have stopped in time, although the next poll has come later.
   if (detail?.status === 'stopped' && record?.verdict?.shutdownBy !== undefined) return shutdown;

@@ -56,7 +56,7 @@ for (const kind of KINDS) {
   test(`a guest (${kind}) stays off after a slow shutdown, although it responds to ping until its end`, () =>
     playHome({ ...home, entry: PING }, [
       'cron',
-      'web needs 7m to shut down, and serves meanwhile',
+      'web needs 210s to shut down, and serves meanwhile',
       SHUTDOWN,
       'cron 12',
       ...STAYS_OFF,
@@ -154,9 +154,20 @@ for (const kind of KINDS) {
 test('a planned move waits for a guest whose checks pass without its service', () =>
   playHome({ entry: PING }, [
     'cron',
-    'web needs 7m to shut down, and serves meanwhile',
+    'web needs 210s to shut down, and serves meanwhile',
     'run failover web --planned',
     'expect running web on pve2',
+  ]));
+
+test('a guest with only a ping check that has ignored a shutdown recovers after a crash', () =>
+  playHome({ ...AUTOMATIC, entry: PING }, [
+    'cron',
+    'web ignores shutdowns',
+    SHUTDOWN,
+    'cron 5',
+    'crash 101',
+    'cron 4',
+    'expect answers web',
   ]));
 
 test('a crash after an old shutdown that no poll has seen is a failure', () =>
