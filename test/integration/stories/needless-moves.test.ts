@@ -35,7 +35,7 @@ test('a guest that still does not start after a late NAS is moved', () =>
   playHome(AUTOMATIC, [
     ...NAS_IS_LATE(OFFLINE),
     "each start of 101 on pve1 fails with startup for container '101' failed",
-    'cron 4',
+    'cron 7',
     'expect running web on pve2',
   ]));
 

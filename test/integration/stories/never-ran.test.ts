@@ -231,6 +231,7 @@ test('a copy that has served without a task is started again by its node of a mu
     'expect nothing runs of web',
     ({ labs }) => labs.of('pve2').editConfig(10_000_101, (text) => text.replace('vmbr9', 'vmbr0')),
     'wait 1m',
+    ({ labs }) => void Reflect.deleteProperty(labs, 'serve'),
     'start 10000101 without a task',
     'cron',
     'crash 10000101',

@@ -27,21 +27,11 @@ const KEEP = '--mode snapshot --compress zstd --prune-backups keep-last=12,keep-
 const EXCLUDE = 'pvesh set /cluster/backup/often --exclude 101';
 
 for (const [setup, jobs, maxAge, commands] of [
-  ['its only job', [FREQUENT], '26h', [`${CREATE} 03:00 ${KEEP}`, EXCLUDE]],
+  ['its only job', [FREQUENT], '26h', [`${CREATE} 03:00 ${KEEP}`]],
   ['its only job, which lists it', [{ ...FREQUENT, vmids: [101] }], '26h', [`${CREATE} 03:00 ${KEEP}`]],
-  [
-    'one of two frequent jobs',
-    [FREQUENT, { ...FREQUENT, id: 'twin' }],
-    '26h',
-    [`${CREATE} 03:00 ${KEEP}`, EXCLUDE],
-  ],
+  ['one of two frequent jobs', [FREQUENT, { ...FREQUENT, id: 'twin' }], '26h', [`${CREATE} 03:00 ${KEEP}`]],
   ['a job beside a nightly one', [FREQUENT, { id: 'nightly' }], '26h', [EXCLUDE]],
-  [
-    'the only job that meets maxAge',
-    [FREQUENT, { id: 'nightly' }],
-    '3h',
-    [`${CREATE} hourly ${KEEP}`, EXCLUDE],
-  ],
+  ['the only job that meets maxAge', [FREQUENT, { id: 'nightly' }], '3h', [`${CREATE} hourly ${KEEP}`]],
   ['a job that maxAge needs', [FREQUENT], '40m', []],
 ] as const)
   test(`a guest that is costly in ${setup} keeps a job`, () =>

@@ -45,41 +45,57 @@ function checkCostlyGuests(cluster: ClusterContext, job: BackupJob, about: Subje
     const text = `job ${job.id} reads all of ${listed(labels)} in every run, which loads the disks and delays the other backups`;
     return guests.length === 0 ? [] : [finding('backup-job-costly', about, text, fix, commands)];
   };
-  const unsaved = containers.flatMap(({ guest, at }) =>
-    at !== null && others.some(({ vmid }) => vmid === at.vmid) && !hasOtherJob(cluster, guest, at.vmid)
-      ? [{ vmid: at.vmid, maxAgeMs: guest.backup.maxAgeMs }]
-      : [],
-  );
-  const schedule = slowerSchedule(Math.min(...unsaved.map(({ maxAgeMs }) => maxAgeMs)));
-  const creation =
-    unsaved.length === 0 || schedule === null
-      ? []
-      : [
-          creationCommand(
-            job,
-            unsaved.map(({ vmid }) => vmid),
-            schedule,
-          ),
-        ];
-  const first = creation.length === 0 ? '' : 'create a slower job for the guests that have no other, then ';
-  const vmids = others.map(({ vmid }) => vmid);
-  const exclusion = `pvesh set /cluster/backup/${job.id} --exclude ${[...(job.excluded ?? []), ...vmids].join(',')}`;
   return [
-    ...(schedule === null
-      ? report(
-          others,
-          'keep the guests in the job, because backup.maxAge needs it; move containers to a storage with snapshots, and start the VMs',
-          [],
-        )
-      : job.byVmid || job.pool !== null
-        ? report(others, `${first}remove these guests from the job (Datacenter → Backup)`, creation)
-        : report(others, `${first}exclude these guests; on a node, run:`, [...creation, exclusion])),
+    ...report(
+      others,
+      ...reliefAdvice(
+        cluster,
+        job,
+        others.map(({ vmid }) => vmid),
+      ),
+    ),
     ...report(
       costly.filter((guest) => ownerOf(guest) !== undefined),
       'move the guest back, or delete its old copy with `cleanup`:',
       owners.map((owner) => `proxwarden failback ${owner}`),
     ),
   ];
+}
+
+/** How to take these guests out of the job. A protected guest first needs another job. */
+function reliefAdvice(
+  cluster: ClusterContext,
+  job: BackupJob,
+  vmids: readonly number[],
+): [fix: string, commands: string[]] {
+  const unsaved = cluster.containers.flatMap(({ guest, at }) =>
+    at !== null && vmids.includes(at.vmid) && !hasOtherJob(cluster, guest, at.vmid)
+      ? [{ vmid: at.vmid, maxAgeMs: guest.backup.maxAgeMs }]
+      : [],
+  );
+  if (unsaved.length === 0)
+    return job.byVmid || job.pool !== null
+      ? ['remove these guests from the job (Datacenter → Backup)', []]
+      : [
+          'exclude these guests; on a node, run:',
+          [`pvesh set /cluster/backup/${job.id} --exclude ${[...(job.excluded ?? []), ...vmids].join(',')}`],
+        ];
+  const schedule = slowerSchedule(Math.min(...unsaved.map(({ maxAgeMs }) => maxAgeMs)));
+  return schedule === null
+    ? [
+        'keep the guests in the job, because backup.maxAge needs it; move containers to a storage with snapshots, and start the VMs',
+        [],
+      ]
+    : [
+        'create a slower job for the guests that have no other, then run `proxwarden doctor` again; on a node, run:',
+        [
+          creationCommand(
+            job,
+            unsaved.map(({ vmid }) => vmid),
+            schedule,
+          ),
+        ],
+      ];
 }
 
 /** Another frequent job does not count, since it gets the same advice. */
