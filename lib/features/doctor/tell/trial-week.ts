@@ -55,8 +55,8 @@ function outagesOf({ events, journals, alarms, guests, ifNodeDies, since }: Tria
     if (from === undefined || until === undefined || from < since) return [];
     if (failovers.some((op) => op.container === container && from <= op.createdAt && op.createdAt <= until))
       return [];
-    const text = `${guest.name} for ${outageText(until - from, uncountedMs)} (${wouldBe(guest, until - from, ifNodeDies[guest.name])})`;
-    return { container, at: until, text };
+    const text = `${guest.name} for ${outageText(until - from, uncountedMs)}`;
+    return { container, at: until, text, outcome: wouldBe(guest, until - from, ifNodeDies[guest.name]) };
   });
   const known = [
     ...failovers.map(({ container, createdAt, lasted }) => ({
@@ -64,7 +64,10 @@ function outagesOf({ events, journals, alarms, guests, ifNodeDies, since }: Tria
       at: createdAt,
       text: `${container} for ${lasted} (failed over)`,
     })),
-    ...others,
+    ...others.map(({ text, outcome, ...outage }, n) => ({
+      ...outage,
+      text: `${text} (${outcome === others[n - 1]?.outcome ? 'likewise' : outcome})`,
+    })),
   ];
   const unlogged = alarms.flatMap(({ container, since: from, until }) => {
     const span = formatSpan(until - from);
