@@ -69,6 +69,9 @@ async function play(point: string): Promise<number> {
       const [, unlock, on = ''] = /`(\w+ unlock \d+)` on (\w+)/.exec(output) ?? [];
       if (unlock !== undefined) await onNode(stage, on, unlock);
       const [, cleanup] = /deleted its disks.*`proxwarden (cleanup [^`]+)`/.exec(output) ?? [];
+      const [, withoutDisks] = /`proxwarden (failback \w+ --accept-loss disks)`/.exec(output) ?? [];
+      if (withoutDisks !== undefined)
+        await atTerminal(stage, withoutDisks, [[/\?/, 'yes']], () => home.tick());
       if (cleanup !== undefined) await cleanUp(home, `${cleanup} --yes ${name}`);
     }
     stage.check();
