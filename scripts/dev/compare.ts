@@ -1,5 +1,6 @@
 /**
- * Plays the same random stories (test/compare/) on a commit and on the working tree, and exits with 1 if one ends worse.
+ * Plays the same random stories (test/compare/) on a commit and on the working tree, and exits with 1 if one ends worse,
+ * or has a fault by itself: its guest stays down, or a notification is missing or false.
  *   npm run compare                  against the last release
  *   npm run compare -- OLD [NEW]     against the commit OLD; NEW replaces the working tree
  * RUNS=60 plays fewer stories. SEED=12 plays one, and shows both timelines.
@@ -65,12 +66,13 @@ async function playAll(sides: readonly Side[], beyond: string): Promise<void> {
   await pLimit(availableParallelism()).map(batches, ({ side, own }) => side.play(own, beyond, onResult));
 }
 
-/** Prints a story if it has become worse, or was asked for. Returns its verdict. */
+/** Prints a story if it has become worse, has a fault, or was asked for. Returns its verdict. */
 function report(seed: number, old: Result, next: Result): string {
   const [before, after] = [old.outcome, next.outcome];
   const print = (verdict: string, ...lines: string[]): string => {
     const replay = SEED === undefined ? [`SEED=${seed} npm run compare -- ${refs.join(' ')}`] : [];
-    const details = [describeStory(storyOf(seed)), ...lines, ...replay].map((line) => `  ${line}`);
+    const faults = next.faults.map((fault) => `fault: ${fault}`);
+    const details = [describeStory(storyOf(seed)), ...lines, ...faults, ...replay].map((line) => `  ${line}`);
     console.log(`${wrapLines([`seed ${seed}: ${verdict}`, ...details].join('\n'), 80, true)}\n`);
     return verdict;
   };
@@ -82,7 +84,7 @@ function report(seed: number, old: Result, next: Result): string {
       ...(typeof after === 'string' ? [`after: ${after}`] : []),
     );
   const { verdict, worse, better } = judge(before, after);
-  if (worse.length === 0 && SEED === undefined) return verdict;
+  if (worse.length + next.faults.length === 0 && SEED === undefined) return verdict;
   const changes = (label: string, keys: readonly Measure[]): string[] =>
     keys.length === 0
       ? []
@@ -102,11 +104,15 @@ try {
   const troubled = seeds.filter((seed) => storyOf(seed).trouble !== null);
   const fired = troubled.filter((seed) => old.resultOf(seed).hasFired || next.resultOf(seed).hasFired);
   console.log(counts.flatMap(([count, kind]) => (count === 0 ? [] : `${count} ${kind}`)).join(', '));
+  const [faultyBefore = 0, faulty = 0] = [old, next].map(
+    (side) => seeds.filter((seed) => side.resultOf(seed).faults.length > 0).length,
+  );
+  console.log(`${faulty} with a fault, ${faultyBefore} before`);
   console.log(`${fired.length} of ${troubled.length} troubles met a recovery`);
   const connections = readFileSync(beyond, 'utf8');
   if (connections !== '') console.error(`stories have tried to reach beyond loopback:\n${connections}`);
   process.exitCode =
-    verdicts.includes('worse') || verdicts.includes('broken off') || connections !== '' ? 1 : 0;
+    verdicts.includes('worse') || verdicts.includes('broken off') || faulty > 0 || connections !== '' ? 1 : 0;
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

@@ -1,20 +1,28 @@
 /** The home of a story: its world, its inventory with automatic failover, and its scheduled runs. */
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseDocument } from 'yaml';
+import { parseAllDocuments } from 'yaml';
+import type { RunningCopy } from '../../lib/lab/types.ts';
+import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { MINUTE_MS } from '../../lib/util/units.ts';
 import { Home, ONE_POLL } from '../faults/random/default-setup/home.ts';
+import { ADDRESSES } from '../faults/random/default-setup/setups.ts';
 import { withBlocks } from '../support/harness/inventory.ts';
 import type { Stage } from '../support/harness/stage.ts';
 import { WorldFile } from '../support/harness/world.ts';
 import { MIB_PER_GB, MIB_PER_S, type Story } from './story.ts';
 
-export type Layout = Pick<Story, 'setup' | 'nodes' | 'isVm' | 'gigabytes' | 'room'>;
+export type Layout = Pick<Story, 'setup' | 'nodes' | 'isVm' | 'gigabytes' | 'room'> &
+  Partial<Pick<Story, 'stopSeconds'>>;
 
-const NET = 'name=eth0,bridge=vmbr0,gw=10.0.0.1,hwaddr=BC:24:11:00:00:65,ip=10.0.0.101/24,type=veth';
+const NET = 'name=eth0,bridge=vmbr0,gw=10.0.0.1,hwaddr=BC:24:11:00:00:65,ip=10.0.0.101/16,type=veth';
 
-function worldOf({ setup, nodes, isVm, gigabytes, room }: Layout): WorldFile {
+function usesInit({ setup }: Pick<Layout, 'setup'>): boolean {
+  return setup.startsWith('init') || setup === 'mutual';
+}
+
+function worldOf({ setup, nodes, isVm, gigabytes, room, stopSeconds = 0 }: Layout): WorldFile {
   const usedMiB = gigabytes * MIB_PER_GB;
   const web = {
     vmid: 101,
@@ -24,23 +32,34 @@ function worldOf({ setup, nodes, isVm, gigabytes, room }: Layout): WorldFile {
     serves: ['http 10.0.0.101:80'],
     diskMiB: gigabytes * 1200,
     usedMiB,
+    ...(stopSeconds === 0 ? {} : { shutdownSeconds: stopSeconds }),
     ...(isVm ? { agent: true } : { config: { net0: NET } }),
   };
   const nas = { id: 'nas', type: 'nfs', server: '10.0.0.9', content: ['backup'], shared: true, sizeMiB: 4e6 };
-  const storage = setup === 'init without NAS' ? 'local' : 'nas';
+  const storage = setup === 'init without NAS' ? 'local' : setup === 'mutual' ? 'pbs-pve2' : 'nas';
+  const servers = Object.entries(ADDRESSES).map(([node, server]) => {
+    const id = `pbs-${node}`;
+    return { ...nas, id, type: 'pbs', server, export: id };
+  });
   const poolMiB = Math.round((room + 0.5) * usedMiB * 1.05 + 3072);
-  return WorldFile.parse({
-    nodes: ['pve1', 'pve2', 'pve3'].slice(0, nodes),
-    onNodes: setup.startsWith('init'),
-    rootLogin: setup.startsWith('init'),
+  const common = {
+    rootLogin: usesInit({ setup }),
+    drills: setup === 'standby',
     scheduler: 'quiet',
     throughputMiB: MIB_PER_S,
-    outside: ['10.0.0.1:0', '10.0.0.9:0', '10.0.0.9:2049'],
     storages: [
       { id: 'local', content: ['iso', 'backup'], sizeMiB: 900_000 },
       { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'], sizeMiB: poolMiB },
-      ...(storage === 'nas' ? [nas] : []),
+      ...(storage === 'nas' ? [nas] : setup === 'mutual' ? servers : []),
     ],
+  };
+  const second = { ...common, cluster: null, nodes: ['pve2'], containers: [] };
+  return WorldFile.parse({
+    ...common,
+    nodes: ['pve1', 'pve2', 'pve3'].slice(0, nodes),
+    ...(setup === 'mutual' ? { cluster: null, nodes: ['pve1'], others: { second } } : {}),
+    onNodes: usesInit({ setup }),
+    outside: ['10.0.0.1:0', '10.0.0.9:0', '10.0.0.9:2049'],
     containers: isVm ? [] : [web],
     vms: isVm ? [web] : [],
     jobs: [{ id: 'nightly', storage, prune: { 'keep-last': 3 } }],
@@ -58,7 +77,11 @@ defaults:
   backup: { storage: nas }
   failover: { auto: true, restoreStorage: local-lvm }
 guests:
-  web: { vmid: 101, nodes: [${[...nodes.slice(1), 'pve1'].join(', ')}], checks: ['http://10.0.0.101/'] }
+  web:
+    vmid: 101
+    nodes: [${[...nodes.slice(1), 'pve1'].join(', ')}]
+    checks: ['http://10.0.0.101/']
+    ${setup === 'standby' ? 'standby: { node: pve2 }' : ''}
 `);
 }
 
@@ -69,18 +92,19 @@ export class TimedHome {
   noRunsUntil = 0;
   /** When the owner's last command ended. */
   typedAt = 0;
+  onTick = (): void => undefined;
   readonly #layout: Layout;
   #polledMinute = 0;
 
   constructor(layout: Layout) {
     const { setup, nodes } = layout;
-    const topologies = setup.startsWith('init')
+    const topologies = usesInit(layout)
       ? (['on-two', 'on-three'] as const)
       : (['two-nodes', 'three-nodes'] as const);
     this.#layout = layout;
     this.home = new Home(
       {
-        topology: topologies[nodes === 2 ? 0 : 1],
+        topology: setup === 'mutual' ? setup : topologies[nodes === 2 ? 0 : 1],
         alerts: 'buttons',
         job: 'all guests',
         isLarge: false,
@@ -95,12 +119,33 @@ export class TimedHome {
 
   async setUp(): Promise<void> {
     const { home, stage } = this;
-    if (!this.#layout.setup.startsWith('init')) return stage.inventory(inventoryOf(this.#layout, home.nodes));
+    if (!usesInit(this.#layout)) return stage.inventory(inventoryOf(this.#layout, home.nodes));
     await home.init();
-    const file = join(stage.folder, 'inventory', 'home.yaml');
-    const inventory = parseDocument(readFileSync(file, 'utf8'));
-    inventory.setIn(['defaults', 'failover', 'auto'], true);
-    writeFileSync(file, String(inventory));
+    const dir = join(stage.folder, 'inventory');
+    for (const name of readdirSync(dir).filter((each) => each.endsWith('.yaml'))) {
+      const documents = parseAllDocuments(readFileSync(join(dir, name), 'utf8'));
+      for (const each of documents.filter((one) => one.has('cluster')))
+        each.setIn(['defaults', 'failover', 'auto'], true);
+      writeFileSync(join(dir, name), documents.join(''));
+    }
+  }
+
+  /** The copy that runs, whether or not it serves. A standby that has taken over has the vmid of a test copy. */
+  get running(): RunningCopy | undefined {
+    const { labs, rules } = this.stage;
+    // A look at all guests is slow, and only needed for such a vmid.
+    const copies = labs.running().filter(({ hostname }) => hostname === 'web');
+    return copies.some(({ vmid }) => isDrillVmid(vmid)) ? rules.inService('web')[0] : copies[0];
+  }
+
+  /** Without `node`, the service fails on all nodes. */
+  breakService(node?: string): void {
+    const { labs } = this.stage;
+    for (const lab of node === undefined ? labs.all : [labs.of(node)]) lab.breakService('web', node);
+  }
+
+  fixService(): void {
+    for (const lab of this.stage.labs.all) lab.mendService('web');
   }
 
   get now(): number {
@@ -108,21 +153,25 @@ export class TimedHome {
   }
 
   get isUp(): boolean {
-    return this.home.down.length === 0;
+    return this.running?.services.every(({ up }) => up) === true;
   }
 
-  /** Whether a command runs, or a node backs up or restores. */
+  /** Whether a node backs up or restores. */
+  get isCopying(): boolean {
+    return this.stage.labs.all.some(({ busyNodes }) => busyNodes.length > 0);
+  }
+
   get isBusy(): boolean {
-    return this.stage.lab.busyNodes.length > 0 || this.stage.machines.alive.size > 0;
+    return this.isCopying || this.stage.machines.alive.size > 0;
   }
 
   /** Runs cost most of the CPU time, so they are rarer while the cluster does not change. */
   get #minutesBetweenRuns(): number {
-    const { lab } = this.stage;
-    const changedAt = Math.max(lab.events.at(-1)?.at ?? 0, this.typedAt, this.noRunsUntil);
+    const changes = this.stage.labs.all.map(({ events }) => events.at(-1)?.at ?? 0);
+    const changedAt = Math.max(...changes, this.typedAt, this.noRunsUntil);
     const quietMinutes = (this.now - changedAt) / MINUTE_MS;
     if (this.isUp && this.#polledMinute > 0) return quietMinutes > 9 ? 60 : 3;
-    if (lab.busyNodes.length > 0) return 5;
+    if (this.isCopying) return 5;
     return quietMinutes > 10 ? 3 : 1;
   }
 
@@ -140,6 +189,7 @@ export class TimedHome {
       }
     }
     await stage.clock.advanceTo(Math.min(limit, (minute + 1) * MINUTE_MS));
+    this.onTick();
   }
 
   async until(at: number): Promise<void> {

@@ -10,6 +10,8 @@ export class Meter {
   stoppedMinutes = 0;
   /** Where the guest runs, or ran last. */
   place = { node: 'pve1', vmid: 101 };
+  /** By `node/vmid`: when each copy last ran, whether or not it served. */
+  readonly ranUntil = new Map<string, number>();
   readonly #timed: TimedHome;
   /** The minutes of service that each write stands for. */
   readonly #writes = new Map<Write, number>();
@@ -18,23 +20,26 @@ export class Meter {
   constructor(timed: TimedHome) {
     this.#timed = timed;
     this.#last = { at: timed.now, isUp: true, isRunning: true, isStopped: false };
-    timed.stage.lab.onChange(() => this.read());
+    for (const lab of timed.stage.labs.all) lab.onChange(() => this.read());
   }
 
   get #disk(): Disk | undefined {
     const { vmid, node } = this.place;
-    return this.#timed.stage.lab.storages.disks.find((disk) => disk.vmid === vmid && disk.node === node);
+    const { disks } = this.#timed.stage.labs.of(node).storages;
+    return disks.find((disk) => disk.vmid === vmid && disk.node === node);
   }
 
   /** Adds the time since the last reading, during which a serving guest has written to its disk. */
   read(): void {
-    const { now, isUp, stage, home } = this.#timed;
+    const timed = this.#timed;
+    const { now, isUp, home } = timed;
     const last = this.#last;
     const minutes = (now - last.at) / MINUTE_MS;
     if (!last.isUp) this.downMinutes += minutes;
     if (last.isStopped) this.stoppedMinutes += minutes;
+    if (last.isRunning) this.ranUntil.set(`${this.place.node}/${this.place.vmid}`, now);
     if (last.isUp && minutes > 0) this.#write(minutes);
-    const copy = stage.lab.running().find(({ hostname }) => hostname === 'web');
+    const copy = timed.running;
     if (copy !== undefined) this.place = { node: copy.node, vmid: copy.vmid };
     const isRunning = copy !== undefined;
     const isStopped = !isRunning && (last.isStopped || last.isRunning) && home.isOn(this.place.node);
@@ -44,7 +49,7 @@ export class Meter {
   /** Crashes the guest, which does not count as a stop. */
   crash(): void {
     if (!this.#last.isRunning) return;
-    this.#timed.stage.lab.crash(this.place.vmid);
+    this.#timed.stage.labs.of(this.place.node).crash(this.place.vmid);
     this.read();
     this.#last.isStopped = false;
   }

@@ -77,6 +77,8 @@ export function judge(before: Outcome, after: Outcome): Judgment {
 export const Result = z.object({
   seed: z.number(),
   outcome: z.union([Outcome, z.string()]),
+  /** What is wrong with the story by itself. */
+  faults: z.array(z.string()),
   /** Whether the story's trouble met something. */
   hasFired: z.boolean(),
   timeline: z.string().optional(),

@@ -1,26 +1,25 @@
-/** The owner of a story, whose choice of a command is the only thing that depends on ProxWarden's words. */
+/** The owner of a story, who reads only titles and steps, and runs their commands as printed, deletions included. */
 
 import { MINUTE_MS } from '../../lib/util/units.ts';
-import { adviceIn, type Advice } from '../faults/random/default-setup/advice.ts';
 import { atTerminal, onNode } from '../faults/random/default-setup/terminal.ts';
 import type { TimedHome } from './home.ts';
+import { asksToAct, commandsOf, stepsOf, type Command } from './steps.ts';
 
 /** As in invariant 30. */
 const MAX_COMMANDS = 4;
-/** Commands that bring no guest back, and those with a placeholder. */
-const NO_REMEDY =
-  /^(proxwarden (maintenance|pause|cleanup|failback|backup|drill|init)\b|pvesh |\w+ destroy )|\b(NAME|NODE|VMID)\b/;
 const FAILOVER = { line: 'proxwarden failover web', on: undefined };
 
-function remedyIn(text: string, tried: readonly string[] = []): Advice | undefined {
-  return adviceIn(text).find(({ line }) => !NO_REMEDY.test(line) && !tried.includes(line));
-}
+type Result = Awaited<ReturnType<typeof atTerminal>>;
 
 export class Owner {
   /** The commands that were needed to bring the guest back. */
   commands = 0;
   /** The longest wait for a command that then refused. */
   refusedAfterMinutes = 0;
+  /** When the owner last ran a command that succeeded, after which an earlier step is used up. */
+  obeyedAt = 0;
+  /** The end of the owner's pause or maintenance. */
+  suspendedUntil = 0;
   readonly #timed: TimedHome;
   readonly #patienceMs: number;
   /** The alerts before this one are outdated. */
@@ -35,17 +34,36 @@ export class Owner {
     this.#firstAlert = this.#timed.home.inbox.length;
   }
 
-  /** The newest alert that names a remedy. */
-  get #alert(): string {
-    const alerts = this.#timed.home.inbox.slice(this.#firstAlert);
-    return alerts.findLast(({ sent }) => remedyIn(sent) !== undefined)?.sent ?? '';
+  get #alerts(): string[] {
+    return this.#timed.home.inbox.slice(this.#firstAlert).map(({ sent }) => sent);
+  }
+
+  get isAsked(): boolean {
+    return this.#alerts.some(asksToAct);
+  }
+
+  /** The commands of the newest alert that has any. */
+  get #advised(): Command[] {
+    const all = this.#alerts.map((text) => this.#useful(commandsOf(text, stepsOf(text, 'alert'))));
+    return all.findLast(({ length }) => length > 0) ?? [];
+  }
+
+  /** Leaves out what brings no guest back, and what applies only to a node that has failed. */
+  #useful(commands: readonly Command[]): Command[] {
+    const { home } = this.#timed;
+    return commands.filter(({ line }) => {
+      const failed = /^proxwarden failover --node (?:\S+\/)?(\S+)/.exec(line)?.[1];
+      if (failed !== undefined) return !home.isOn(failed);
+      if (line.startsWith('pvecm ')) return !home.nodes.every((node) => home.isOn(node));
+      return !/^(proxwarden (maintenance|pause|backup|drill|init)|pvesh) /.test(`${line} `);
+    });
   }
 
   /** Waits until the guest serves, or nothing has been at work for that many minutes. */
-  async wait(quietMinutes: number): Promise<void> {
+  async wait(quietMinutes: number, isDone = (): boolean => false): Promise<void> {
     const timed = this.#timed;
     const limit = timed.now + this.#patienceMs;
-    for (let quiet = 0; !timed.isUp && quiet < quietMinutes && timed.now < limit;) {
+    for (let quiet = 0; !timed.isUp && !isDone() && quiet < quietMinutes && timed.now < limit;) {
       await timed.tick();
       quiet = timed.isBusy ? 0 : quiet + 1;
     }
@@ -53,69 +71,121 @@ export class Owner {
 
   /** Runs at most that many commands from the last alert and from their output. */
   async followAlert(most: number): Promise<void> {
-    let text = this.#alert;
+    let open = this.#advised;
     const tried: string[] = [];
     while (tried.length < most && !this.#timed.isUp) {
-      const advice = remedyIn(text, tried);
-      if (advice === undefined) return;
-      tried.push(advice.line);
-      const { code, output } = await this.#follow(advice);
-      text = `${code === 0 ? '' : output}\n${text}`;
+      const command = open.find(({ line }) => !tried.includes(line));
+      if (command === undefined) return;
+      tried.push(command.line);
+      const { code, output } = await this.#follow(command);
+      if (code !== 0) open = [...this.#printed(output), ...open];
     }
   }
 
-  /** Follows the advice until the guest serves. Without any, the owner asks `status`, and then tries `failover`. */
+  /**
+   * Follows the advice until the guest serves. A command that has failed is repeated once another one has succeeded.
+   * Without any advice, the owner asks `status`, and then tries `failover`.
+   */
   async recover(): Promise<void> {
     const timed = this.#timed;
-    let text = this.#alert;
+    let open = this.#advised;
     let failed: string[] = [];
+    const doneOnNodes: string[] = [];
+    const next = (): Command | undefined =>
+      open.find(({ line }) => ![...failed, ...doneOnNodes].includes(line));
     for (let n = 0; n < MAX_COMMANDS && !timed.isUp; n += 1) {
-      if (remedyIn(text, failed) === undefined) text = (await this.type('proxwarden status web')).output;
+      if (next() === undefined)
+        open = [...this.#printed((await this.type('proxwarden status web')).output), ...open];
       const mayTry = timed.stage.machines.alive.size === 0 && !failed.includes(FAILOVER.line);
-      const advice = remedyIn(text, failed) ?? (mayTry ? FAILOVER : undefined);
-      if (advice === undefined) {
+      const command = next() ?? (mayTry ? FAILOVER : undefined);
+      if (command === undefined) {
         await this.wait(6);
         continue;
       }
-      const { code, output } = await this.#follow(advice);
-      failed = [...(code === 0 ? [] : failed), advice.line];
-      if (code === 0) await this.wait(advice.line.startsWith('proxwarden ack') ? 20 : 5);
-      text = `${code === 0 ? this.#alert : output}\n${text}`;
+      const { code, output } = await this.#follow(command);
+      if (code !== 0) {
+        failed.push(command.line);
+        open = [...this.#printed(output), ...open];
+        // A run may have been quicker.
+        if (timed.stage.machines.alive.size > 0) await this.wait(1);
+        continue;
+      }
+      failed = [];
+      if (!command.line.startsWith('proxwarden ')) doneOnNodes.push(command.line);
+      open = open.filter(({ line }) => line !== command.line);
+      // A deletion, or the lowering of the votes, only prepares the next command.
+      if (
+        next() === undefined ||
+        /^proxwarden (ack|failover|failback)|^\w+ (start|resume|reboot)/.test(command.line)
+      )
+        await this.wait(command.line.startsWith('proxwarden ack') ? 20 : 5);
+      else await timed.until(timed.now + MINUTE_MS);
+      open = [...this.#advised, ...open];
     }
+    await this.wait(2);
   }
 
-  #follow({ line, on }: Advice): ReturnType<typeof atTerminal> {
+  /** Runs a command, and while it is refused, up to two that its step names instead. Returns all output. */
+  async insist(line: string): Promise<string> {
+    let [command, all]: [Command | undefined, string] = [{ line, on: undefined }, ''];
+    for (let n = 0; n < 3 && command !== undefined; n += 1) {
+      const { code, output } = await this.#run(command);
+      all += `${output}\n`;
+      const wasRemedy: boolean = !command.line.startsWith(line.split(' ').slice(0, 3).join(' '));
+      const [advised] = commandsOf(output, stepsOf(output, 'terminal'));
+      command = code === 0 ? (wasRemedy ? { line, on: undefined } : undefined) : advised;
+    }
+    return all;
+  }
+
+  #printed(output: string): Command[] {
+    return this.#useful(commandsOf(output, stepsOf(output, 'terminal')));
+  }
+
+  #follow(command: Command): Promise<Result> {
     this.commands += 1;
     this.forgetAlerts();
-    return line.startsWith('proxwarden ') ? this.type(line) : this.#onNode(line, on);
+    return this.#run(command);
   }
 
-  async #onNode(line: string, on: string | undefined): ReturnType<typeof atTerminal> {
-    const { stage } = this.#timed;
+  #run({ line, on }: Command): Promise<Result> {
+    return line.startsWith('proxwarden ') ? this.type(line, on) : this.#onNode(line, on);
+  }
+
+  async #onNode(line: string, on: string | undefined): Promise<Result> {
+    const timed = this.#timed;
+    const { stage } = timed;
     const guest = stage.labs.containers().find(({ vmid }) => line.split(' ').includes(String(vmid)));
-    return onNode(stage, on ?? guest?.node ?? 'pve1', line).then(
-      () => ({ code: 0, output: '' }),
-      (error: unknown) => ({ code: 1, output: String(error) }),
-    );
+    try {
+      for (const part of line.split(' && ')) await onNode(stage, on ?? guest?.node ?? 'pve1', part);
+    } catch (error) {
+      return { code: 1, output: String(error) };
+    }
+    [timed.typedAt, this.obeyedAt] = [timed.now, timed.now];
+    return { code: 0, output: '' };
   }
 
   /** Runs a command of ProxWarden at a terminal. The owner confirms only what is true. */
-  async type(line: string): ReturnType<typeof atTerminal> {
+  async type(line: string, on?: string): Promise<Result> {
     const timed = this.#timed;
     const { home, stage, now } = timed;
-    const host = home.hosts.at(-1);
+    const usual = home.setup.topology === 'mutual' ? timed.running?.node : undefined;
+    const host = home.hosts.find((each) => each === (on ?? usual)) ?? home.hosts.at(-1);
     if (host === undefined) return { code: null, output: '' };
     stage.who = host;
     const isOff = home.nodes.map(
       (node) => [new RegExp(`Is \\S*${node} powered off`), home.isOn(node) ? 'no' : 'yes'] as const,
     );
-    const replies = [...isOff, [/run alone since/, 'no'], [/./, 'yes']] as const;
+    const replies = [...isOff, [/run alone since/, 'no'], [/guest's name/, 'web'], [/./, 'yes']] as const;
     // A command that ends within seconds must not cost the owner a minute.
     const meanwhile = (): Promise<void> => timed.tick(timed.now === now ? now + 5_000 : Infinity);
     const result = await atTerminal(stage, line.slice('proxwarden '.length), replies, meanwhile);
     timed.typedAt = timed.now;
+    if (result.code === 0 && !line.startsWith('proxwarden status')) this.obeyedAt = now;
+    const minutes = /^proxwarden (?:pause|maintenance).* --for (\d+)m/.exec(line)?.[1];
+    if (minutes !== undefined) this.suspendedUntil = timed.now + Number(minutes) * MINUTE_MS;
     // 1 is a move that was tried, and failed.
-    if ((result.code ?? 0) > 1)
+    if ((result.code ?? 0) > 1 && !line.startsWith('proxwarden status'))
       this.refusedAfterMinutes = Math.max(this.refusedAfterMinutes, (timed.now - now) / MINUTE_MS);
     return result;
   }

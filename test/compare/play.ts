@@ -1,14 +1,16 @@
-/** Plays a story: its outages, and then a failure of the guest's node. */
+/** Plays a story: its outages, and then a failure of the guest's node, or its failback. */
 
 import { MINUTE_MS } from '../../lib/util/units.ts';
 import { TimedHome } from './home.ts';
+import { leftovers } from './leftovers.ts';
 import { Meter } from './meter.ts';
 import { Outcome } from './outcome.ts';
 import { Owner } from './owner.ts';
+import { Reader } from './reader.ts';
+import { URGENT } from './steps.ts';
 import { copyMinutes, type Story } from './story.ts';
 import { disturb } from './troubles.ts';
 
-const URGENT = 5;
 const QUARTER_MS = 15 * MINUTE_MS;
 
 export class Player {
@@ -17,6 +19,7 @@ export class Player {
   readonly #story: Story;
   readonly #owner: Owner;
   readonly #meter: Meter;
+  readonly #reader: Reader;
   #unrecovered = 0;
 
   constructor(story: Story) {
@@ -24,22 +27,34 @@ export class Player {
     this.timed = new TimedHome(story);
     this.#owner = new Owner(this.timed, 30 + 3 * copyMinutes(story.gigabytes));
     this.#meter = new Meter(this.timed);
+    this.#reader = new Reader(this.timed, this.#owner, this.#meter);
+  }
+
+  /** What is wrong with the story by itself, whatever another release does. */
+  get faults(): string[] {
+    return [...this.#reader.faults];
   }
 
   /** Throws if the story breaks off. */
   async play(): Promise<Outcome> {
     const { timed } = this;
-    const { outages, period } = this.#story;
+    const { outages, period, button } = this.#story;
     try {
       await timed.setUp();
+      if (this.#story.setup === 'standby') await this.#owner.type('proxwarden standby refresh web');
       // Both sides of a comparison must meet the outage at the same time of day, however long `init` has taken.
-      const first = (Math.floor(timed.now / QUARTER_MS) + 1) * QUARTER_MS + 20_000;
+      let first = (Math.floor(timed.now / QUARTER_MS) + 1) * QUARTER_MS + 20_000;
+      if (button !== null) {
+        await timed.until(first);
+        first += 2 * QUARTER_MS;
+        await this.#press(button, first);
+      }
       for (let n = 0; n < outages; n += 1) {
         await timed.until(first + n * period * MINUTE_MS);
         await this.#outage(n === 0);
       }
       await timed.until(first + outages * period * MINUTE_MS);
-      const outcome = Object.entries(await this.#lastFailure());
+      const outcome = Object.entries(await this.#ending());
       return Outcome.parse(Object.fromEntries(outcome.map(([key, value]) => [key, Math.round(value)])));
     } finally {
       timed.killRuns();
@@ -56,6 +71,30 @@ export class Player {
       .join('\n');
   }
 
+  /** Invariant 14: the guest stays as the button has left it. The owner undoes that shortly before the first outage. */
+  async #press(button: NonNullable<Story['button']>, outageAt: number): Promise<void> {
+    const [{ timed }, reader] = [this, this.#reader];
+    const { home, stage } = timed;
+    const { lab } = stage;
+    if (button === 'an ignored Shutdown') {
+      await timed.until(outageAt - 14 * MINUTE_MS);
+      await home.step('web ignores shutdowns', 'the owner presses Shutdown on 101');
+      await timed.until(outageAt - MINUTE_MS);
+      return lab.setShutdown('web', { takesMs: (this.#story.stopSeconds || 3) * 1000 });
+    }
+    const calls = stage.labs.calls.length;
+    reader.isExcused = true;
+    await home.step(`the owner presses ${button} on 101`);
+    await timed.until(outageAt - 5 * MINUTE_MS);
+    const act = stage.labs.calls
+      .slice(calls)
+      .find((call) => /status\/(start|stop|resume|reboot)|vzdump/.test(call));
+    if (act !== undefined) reader.fault(`acts against the owner's ${button}`, act);
+    else if (button === 'Pause') await home.step('the owner presses Resume on 101');
+    else await stage.run(lab.startByHand(101));
+    reader.isExcused = false;
+  }
+
   async #outage(isFirst: boolean): Promise<void> {
     const [{ timed }, owner] = [this, this.#owner];
     const { failure, trouble, intervention, reaction, deadline, gigabytes } = this.#story;
@@ -64,47 +103,62 @@ export class Player {
     await this.#fail(source);
     const acts: [number, () => Promise<unknown>][] = [];
     if (failure === 'node off') acts.push([reaction, () => owner.followAlert(2)]);
+    let repair = (): void => undefined;
     if (trouble !== null && (isFirst || trouble.isInEachOutage)) {
-      disturb(timed, { trouble, source, gigabytes, fire: () => void (this.hasFired = true) });
+      repair = disturb(timed, { trouble, source, gigabytes, fire: () => void (this.hasFired = true) });
       const meanwhile = trouble.from + Math.min(reaction, trouble.minutes / 2);
       if (trouble.kind === 'source off') acts.push([meanwhile, () => owner.type('proxwarden failover web')]);
     }
     if (intervention !== null && isFirst) acts.push([intervention.at, () => this.#intervene(intervention)]);
-    acts.push([deadline + 4, () => owner.wait(2).then(() => owner.recover())]);
+    acts.push([deadline + 4, () => this.#recover(repair)]);
     for (const [minutes, act] of acts.toSorted(([a], [b]) => a - b)) {
       await timed.until(start + minutes * MINUTE_MS);
       if (!timed.isUp) await act();
     }
-    if (!timed.isUp) this.#unrecovered += 1;
+    repair();
+    if (timed.isUp) return;
+    this.#unrecovered += 1;
+    this.#reader.fault('stays down after an outage');
+  }
+
+  /** The owner repairs a lasting trouble only when asked to act, or after the silence that is a fault. */
+  async #recover(repair: () => void): Promise<void> {
+    const owner = this.#owner;
+    if (this.#story.trouble?.needsRepair === true) await owner.wait(30, () => owner.isAsked);
+    repair();
+    await owner.wait(2);
+    await owner.recover();
   }
 
   async #fail(node: string): Promise<void> {
     const { failure, endsAfter, period } = this.#story;
     if (failure === 'crash') return this.#meter.crash();
-    const [begin = '', end = ''] = {
-      'down on its node': [`break web on ${node}`, 'fix web'],
-      'down on any node': ['break web', 'fix web'],
-      'node off': [`kill ${node}`, `revive ${node}`],
-    }[failure];
-    this.timed.later(failure === 'down on its node' ? period - 10 : endsAfter, end);
-    await this.timed.home.step(begin);
+    const { timed } = this;
+    const minutes = failure === 'down on its node' ? period - 10 : endsAfter;
+    if (failure === 'node off') {
+      timed.later(minutes, `revive ${node}`);
+      await timed.home.step(`kill ${node}`);
+    } else {
+      timed.stage.later(minutes * MINUTE_MS, async () => timed.fixService());
+      timed.breakService(failure === 'down on its node' ? node : undefined);
+    }
     this.#meter.read();
   }
 
   async #intervene({ does }: NonNullable<Story['intervention']>): Promise<void> {
     if (does === 'the advice') return this.#owner.followAlert(1);
     if (does !== 'a restart') return void (await this.#owner.type(does));
-    const { stage } = this.timed;
-    const [copy] = stage.lab.running();
+    const { stage, running: copy } = this.timed;
     if (copy === undefined) return;
+    const lab = stage.labs.of(copy.node);
     await stage
-      .run(stage.lab.stopByHand(copy.vmid).then(() => stage.lab.startByHand(copy.vmid)))
+      .run(lab.stopByHand(copy.vmid).then(() => lab.startByHand(copy.vmid)))
       .catch((error: unknown) => stage.note('then', `the owner's restart fails: ${String(error)}`));
   }
 
-  async #lastFailure(): Promise<Outcome> {
+  async #ending(): Promise<Outcome> {
     const [{ timed }, owner, meter] = [this, this.#owner, this.#meter];
-    const { lab, ntfy, log } = timed.stage;
+    const { labs, ntfy, log } = timed.stage;
     meter.read();
     const { downMinutes, stoppedMinutes, lostMinutes } = meter;
     const { commands, refusedAfterMinutes } = owner;
@@ -115,23 +169,47 @@ export class Player {
       commands,
       refusedAfterMinutes,
       unrecovered: this.#unrecovered,
-      copies: lab.status().containers.length - 1,
-      archives: lab.storages.archives.length,
+      copies: labs.containers().length - 1,
+      archives: new Set(labs.all.flatMap(({ storages }) => storages.archives)).size,
       urgentAlerts: ntfy.received.filter(({ priority }) => priority === URGENT).length,
     };
     owner.forgetAlerts();
-    await timed.home.step(`kill ${meter.place.node}`);
-    await timed.until(timed.now + 5 * MINUTE_MS);
-    await owner.wait(1);
-    await owner.recover();
+    await (this.#story.ending === 'failback' ? this.#failBack() : this.#lastFailure());
+    if (!timed.isUp) this.#reader.fault(`stays down after the last ${this.#story.ending}`);
     meter.read();
     const crashes = log.text().match(/is a bug|internal error/gi)?.length ?? 0;
     return {
       ...before,
-      violations: lab.violations.length + lab.storages.harmed.length + crashes,
+      violations: labs.all.flatMap((lab) => [...lab.violations, ...lab.storages.harmed]).length + crashes,
       lastUnrecovered: timed.isUp ? 0 : 1,
       lastCommands: owner.commands - commands,
       lastLostMinutes: timed.isUp ? meter.lostMinutes - lostMinutes : 0,
     };
+  }
+
+  async #lastFailure(): Promise<void> {
+    const [{ timed }, owner] = [this, this.#owner];
+    await timed.home.step(`kill ${this.#meter.place.node}`);
+    await timed.until(timed.now + 5 * MINUTE_MS);
+    await owner.wait(1);
+    await owner.recover();
+  }
+
+  async #failBack(): Promise<void> {
+    const [{ timed }, owner] = [this, this.#owner];
+    const { inbox } = timed.home;
+    const read = inbox.length;
+    const said = [await owner.insist('proxwarden failback web --original-vmid')];
+    await timed.until(timed.now + 10 * MINUTE_MS);
+    while (timed.isBusy) await timed.tick();
+    said.push(await owner.insist('proxwarden cleanup web --now'));
+    await timed.until(timed.now + 10 * MINUTE_MS);
+    // An open alert names what only the owner may delete.
+    said.push(
+      (await owner.type('proxwarden status web')).output,
+      ...inbox.slice(read).map(({ sent }) => sent),
+    );
+    const left = leftovers(timed, said.join('\n'), this.#story.setup === 'standby');
+    if (left.length > 0) this.#reader.fault('left behind', left.join(', '));
   }
 }

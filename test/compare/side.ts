@@ -96,7 +96,8 @@ export class Side {
     // A crash ends only the story in which it happens.
     const [seed, ...rest] = seeds.filter((each) => !this.results.has(each));
     if (seed === undefined) return;
-    this.results.set(seed, { seed, outcome: `its process ended with ${worker.exitCode}`, hasFired: false });
+    const outcome = `its process ended with ${worker.exitCode}`;
+    this.results.set(seed, { seed, outcome, faults: [], hasFired: false });
     if (rest.length > 0) await this.play(rest, beyond, onResult);
   }
 }

@@ -8,6 +8,14 @@ export const MIB_PER_GB = 954;
 /** The README's inventory on a separate host, the same with plugs, and `init` on the nodes. */
 const SETUPS = ['cron', 'cron', 'plugs', 'init', 'init', 'init without NAS'] as const;
 
+/** These replace the drawn setup in some stories, each with its number of nodes. */
+const RARER_SETUPS = [
+  { setup: 'mutual', nodes: 2 },
+  { setup: 'init without NAS', nodes: 3 },
+  { setup: 'standby', nodes: 2 },
+  { setup: 'standby', nodes: 3 },
+] as const;
+
 /** The troubles that can meet each failure of the guest `web`. A repeated entry is drawn more often. */
 const TROUBLES = {
   crash: ['start', 'start', 'start', 'runs die'],
@@ -54,6 +62,8 @@ export interface Trouble {
   /** The nodes whose tasks fail, relative to the one on which the outage began. */
   readonly where: 'source' | 'next' | 'others' | 'all';
   readonly isInEachOutage: boolean;
+  /** It outlasts `minutes`, until the owner repairs its cause. */
+  readonly needsRepair?: boolean;
 }
 
 /** Of a trouble: in minutes, or until that many attempts would have failed. */
@@ -70,13 +80,19 @@ const INTERVENTIONS = [
   'a restart',
 ] as const;
 
+const BUTTONS = ['Shutdown', 'Shutdown', 'Pause', 'an ignored Shutdown'] as const;
+
 export interface Story {
-  readonly setup: (typeof SETUPS)[number];
+  readonly setup: (typeof SETUPS)[number] | (typeof RARER_SETUPS)[number]['setup'];
   readonly nodes: number;
   readonly isVm: boolean;
   readonly gigabytes: number;
   /** How many copies of the guest fit into a node's pool. */
   readonly room: number;
+  /** How long the guest takes to shut down. */
+  readonly stopSeconds: number;
+  /** What the owner presses in Proxmox VE, and undoes, just before the first outage. */
+  readonly button: (typeof BUTTONS)[number] | null;
   readonly failure: Failure;
   /** When a service that is down on any node recovers, or a failed node returns. */
   readonly endsAfter: number;
@@ -85,11 +101,13 @@ export interface Story {
   readonly trouble: Trouble | null;
   /** What the owner does during the first outage. */
   readonly intervention: { readonly at: number; readonly does: (typeof INTERVENTIONS)[number] } | null;
-  /** Every trouble has ended by then, and the owner follows the advice until the guest serves. */
+  /** From then on, the owner follows the advice until the guest serves. Most troubles have ended. */
   readonly deadline: number;
   readonly outages: number;
   /** From one outage to the next. */
   readonly period: number;
+  /** What follows the outages: the guest's node fails, or the owner runs the failback and the cleanup. */
+  readonly ending: 'node failure' | 'failback';
 }
 
 /** The duration of one backup or restore. */
@@ -125,12 +143,31 @@ const draws = constantFrom(...FAILURES).chain((failure) =>
   }),
 );
 
-type Draw = typeof draws extends fc.Arbitrary<infer Value> ? Value : never;
+/** These are drawn separately, so that a new dimension leaves the rest of a seed's story as it is. */
+const variations = record({
+  isRarer: constantFrom(true, false, false),
+  rarer: constantFrom(...RARER_SETUPS, RARER_SETUPS[0], RARER_SETUPS[1]),
+  needsRepair: constantFrom(true, false, false, false),
+  stopSeconds: constantFrom(0, 0, 0, 0, 200, 420),
+  presses: constantFrom(true, false, false, false, false),
+  button: constantFrom(...BUTTONS),
+  failsBack: constantFrom(true, false, false, false, false),
+});
+
+type ValueOf<T> = T extends fc.Arbitrary<infer Value> ? Value : never;
+type Draw = Omit<ValueOf<typeof draws>, 'setup'> & ValueOf<typeof variations> & Pick<Story, 'setup'>;
+
+function drawn<T>(arbitrary: fc.Arbitrary<T>, seed: number): T {
+  const [, , value] = fc.sample(arbitrary, { seed, numRuns: 3, unbiased: true });
+  if (value === undefined) throw new Error(`seed ${seed} has no story`);
+  return value;
+}
 
 export function storyOf(seed: number): Story {
-  const [, , draw] = fc.sample(draws, { seed, numRuns: 3, unbiased: true });
-  if (draw === undefined) throw new Error(`seed ${seed} has no story`);
-  const { setup, isVm, gigabytes, room, failure, reaction, does } = draw;
+  const [usual, variation] = [drawn(draws, seed), drawn(variations, 1_000_003 * seed)];
+  const nodes = usual.setup === 'plugs' ? 3 : usual.setup === 'init without NAS' ? 2 : usual.nodes;
+  const draw = { ...usual, ...variation, nodes, ...(variation.isRarer ? variation.rarer : {}) };
+  const { setup, isVm, gigabytes, room, failure, reaction, does, stopSeconds } = draw;
   const copy = copyMinutes(gigabytes);
   const deadline = Math.ceil(50 + 4 * copy);
   const period = 60 * (Math.ceil((deadline + 40 + 5 * copy) / 60) + draw.spareHours);
@@ -143,7 +180,11 @@ export function storyOf(seed: number): Story {
     reaction,
     deadline,
     period,
-    nodes: setup === 'plugs' ? 3 : setup === 'init without NAS' ? 2 : draw.nodes,
+    stopSeconds,
+    nodes: draw.nodes,
+    // The web interface cannot pause a container.
+    button: !draw.presses ? null : draw.button === 'Pause' && !isVm ? 'Shutdown' : draw.button,
+    ending: draw.failsBack ? 'failback' : 'node failure',
     endsAfter: Math.min(draw.endsAfter, deadline),
     trouble: draw.hasTrouble ? troubleOf(draw, deadline) : null,
     intervention: draw.intervenes ? { at: Math.ceil(2 + draw.moment * (14 + 3 * copy)), does } : null,
@@ -154,7 +195,8 @@ export function storyOf(seed: number): Story {
 /** Aims the trouble at the time at which an undisturbed recovery would reach its step. It may still miss. */
 function troubleOf(draw: Draw, deadline: number): Trouble {
   const { failure, isInEachOutage, lasts } = draw;
-  const kind = draw.kind === 'NAS away' && draw.setup === 'init without NAS' ? 'target hangs' : draw.kind;
+  const hasNas = draw.setup !== 'init without NAS' && draw.setup !== 'mutual';
+  const kind = draw.kind === 'NAS away' && !hasNas ? 'target hangs' : draw.kind;
   const copy = copyMinutes(draw.gigabytes);
   const confirmation = draw.setup === 'plugs' ? 2.7 : draw.reaction;
   const first = failure === 'crash' ? 1.7 : failure === 'node off' ? confirmation : 5.7;
@@ -173,7 +215,9 @@ function troubleOf(draw: Draw, deadline: number): Trouble {
   const minutes = typeof lasts === 'number' ? lasts : 2 + repeat * (lasts === 'two attempts' ? 1 : 2.2);
   const from = tenths(aim - (kind in steps ? 0.8 : 0));
   const where = whereOf(kind, draw);
-  return { kind, from, minutes: tenths(Math.min(minutes, deadline - from)), isLate, where, isInEachOutage };
+  const needsRepair = draw.needsRepair && kind in steps;
+  const lasting = tenths(Math.min(needsRepair ? Infinity : minutes, deadline - from));
+  return { kind, from, minutes: lasting, isLate, where, isInEachOutage, needsRepair };
 }
 
 function whereOf(kind: Trouble['kind'], { failure, isWide, isLate }: Draw): Trouble['where'] {
@@ -192,9 +236,12 @@ export function describeStory(story: Story): string {
   const lasts = failure === 'node off' || failure === 'down on any node' ? ` for ${endsAfter} min` : '';
   return [
     `${setup}, ${nodes} nodes, a ${isVm ? 'VM' : 'container'} of ${gigabytes} GB, space for ${room}`,
+    ...(story.stopSeconds === 0 ? [] : [`it needs ${story.stopSeconds} s to shut down`]),
+    ...(story.button === null ? [] : [`first ${story.button}`]),
     `${outages} × ${failure}${lasts}`,
     ...(trouble === null ? [] : [describeTrouble(trouble, outages)]),
     ...(intervention === null ? [] : [`at ${intervention.at} min: ${intervention.does}`]),
+    `last a ${story.ending}`,
   ].join('; ');
 }
 
@@ -202,5 +249,6 @@ function describeTrouble(trouble: Trouble, outages: number): string {
   const { kind, from, minutes, isLate, where, isInEachOutage } = trouble;
   const isTask = TASK_TROUBLES.some((task) => task === kind);
   const what = isTask ? `each ${kind} fails${isLate ? ' late' : ''} on ${where}` : kind;
-  return `${what} from ${from} min for ${minutes} min${outages > 1 && isInEachOutage ? ', each time' : ''}`;
+  const lasts = trouble.needsRepair === true ? 'until it is repaired' : `for ${minutes} min`;
+  return `${what} from ${from} min ${lasts}${outages > 1 && isInEachOutage ? ', each time' : ''}`;
 }

@@ -27,7 +27,8 @@ export function targetsOf({ home }: TimedHome, source: string): string[] {
   return [...home.nodes.slice(1), 'pve1'].filter((node) => node !== source);
 }
 
-export function disturb(timed: TimedHome, disturbance: Disturbance): void {
+/** Returns the owner's repair, which ends a trouble that needs one. */
+export function disturb(timed: TimedHome, disturbance: Disturbance): () => void {
   const { trouble, source, fire } = disturbance;
   const { kind, from, minutes } = trouble;
   if (kind === 'stop' || kind === 'backup' || kind === 'restore' || kind === 'start')
@@ -49,15 +50,17 @@ export function disturb(timed: TimedHome, disturbance: Disturbance): void {
     timed.later(minutes, end);
     await timed.home.step(begin);
   });
+  return () => undefined;
 }
 
 function failTasks(
   timed: TimedHome,
   { trouble, source, gigabytes, fire }: Disturbance,
   [type, error]: readonly [RegExp, string],
-): void {
+): () => void {
   const { kind, from, minutes, isLate, where } = trouble;
-  const [begin, end] = [timed.now + from * MINUTE_MS, timed.now + (from + minutes) * MINUTE_MS];
+  const begin = timed.now + from * MINUTE_MS;
+  let end = trouble.needsRepair === true ? Infinity : begin + minutes * MINUTE_MS;
   const others = targetsOf(timed, source);
   const nodes = { source: [source], next: others.slice(0, 1), others, all: timed.home.nodes }[where];
   const lastsMs = kind === 'backup' || kind === 'restore' ? copyMinutes(gigabytes) * MINUTE_MS : 1_000;
@@ -67,5 +70,10 @@ function failTasks(
     const failsAt = timed.now + afterMs;
     return afterMs <= lastsMs && failsAt >= begin && failsAt < end ? { error, afterMs } : undefined;
   };
-  timed.stage.lab.failTasks(faultOf, fire);
+  for (const lab of timed.stage.labs.all) lab.failTasks(faultOf, fire);
+  return () => {
+    if (end !== Infinity) return;
+    end = timed.now;
+    timed.stage.note('then', `the owner repairs the cause of the failed ${kind}s`);
+  };
 }

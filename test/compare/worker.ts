@@ -10,6 +10,6 @@ for (const seed of process.argv.slice(2).map(Number)) {
   const player = new Player(storyOf(seed));
   const outcome = await player.play().catch(String);
   const timeline = SEED === undefined ? undefined : player.timeline;
-  const result: Result = { seed, outcome, hasFired: player.hasFired, timeline };
+  const result: Result = { seed, outcome, faults: player.faults, timeline, hasFired: player.hasFired };
   console.log(JSON.stringify(result));
 }

@@ -3,73 +3,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
 import * as z from 'zod';
-import { MINUTE_MS } from '../../../lib/util/units.ts';
-import { TimedHome, type Layout } from '../../compare/home.ts';
-import { Meter } from '../../compare/meter.ts';
-import { Owner } from '../../compare/owner.ts';
-import type { Trouble } from '../../compare/story.ts';
-import { disturb } from '../../compare/troubles.ts';
-import { arm } from '../../support/harness/armed.ts';
-import { LOG_LINES } from '../../support/switches.ts';
+import { story, type Play } from '../../compare/directed.ts';
 
 const Decided = z.object({ decisions: z.tuple([z.object({ why: z.string() })]) });
-
-class Play extends TimedHome {
-  readonly owner = new Owner(this, 60);
-  readonly meter = new Meter(this);
-  readonly #gigabytes: number;
-
-  constructor(layout: Partial<Layout>) {
-    super({ setup: 'cron', nodes: 2, isVm: false, gigabytes: 2, room: 10, ...layout });
-    this.#gigabytes = layout.gigabytes ?? 2;
-  }
-
-  get record() {
-    return this.stage.machines.state(this.home.hosts[0] ?? '').containers['web'];
-  }
-
-  get copies(): number[] {
-    return this.stage.labs.containers().flatMap(({ vmid }) => (vmid === 101 ? [] : vmid));
-  }
-
-  trouble(kind: Trouble['kind'], minutes: number, more: Partial<Trouble> = {}): void {
-    const trouble = { kind, from: 0, minutes, isLate: false, isInEachOutage: false, ...more };
-    const where = kind === 'backup' ? 'all' : 'others';
-    const fire = arm(`each ${kind} fails`);
-    disturb(this, { trouble: { ...trouble, where }, source: 'pve1', gigabytes: this.#gigabytes, fire });
-  }
-
-  async minutes(count: number, isDone = (): boolean => false): Promise<void> {
-    for (const end = this.now + count * MINUTE_MS; this.now < end && !isDone();) await this.tick(end);
-  }
-
-  /** The service is down on any node until then, and works for an hour afterward. */
-  async passingOutage(minutes: number): Promise<void> {
-    await this.home.step('break web');
-    await this.minutes(minutes, () => this.record?.error != null && !this.isBusy);
-    await this.home.step('fix web');
-    await this.minutes(70);
-  }
-}
-
-function story(title: string, layout: Partial<Layout>, steps: (play: Play) => Promise<void>): void {
-  test(title, async () => {
-    const play = new Play(layout);
-    try {
-      await play.setUp();
-      await play.minutes(2);
-      await steps(play);
-    } catch (error) {
-      const log = play.stage.finish().split('\n').slice(-LOG_LINES).join('\n');
-      throw new Error(`${String(error)}\n${log}`, { cause: error });
-    } finally {
-      play.killRuns();
-      play.stage.close();
-    }
-  });
-}
 
 for (const hasAttempts of [false, true])
   story(

@@ -56,6 +56,9 @@ export async function runDestroy({ world, node, params }: Call, worker: Worker, 
     if (!storages.removeDisk(volid, node) && kind === 'lxc')
       worker.log(`disk image '${storages.pathOf(volid)}' does not exist`);
   }
+  if (params.flag('destroy-unreferenced-disks'))
+    for (const { volid } of storages.disks.filter((disk) => disk.vmid === vmid))
+      storages.removeDisk(volid, node);
   await nodes.settled(node);
   if (!nodes.quorate(node))
     throw new TaskFailure(
