@@ -266,6 +266,8 @@ export const Operation = z.object({
     /** How much longer than `failover.verify` the last copy that failed its checks was watched. */
     extendedMs: z.number().optional(),
     detectedAt: z.number().nullable(),
+    /** Until when the source may have run, unless this operation stops it later. Releases before 0.11.0 lack it. */
+    ranUntil: z.number().optional(),
     /** When the outage began. Earlier than `detectedAt` if a check passed in between, or runs were missed. */
     downSince: z.number().optional(),
     /** How much earlier the outage may have begun (decide/times/cost.ts). */

@@ -1,8 +1,14 @@
 /** Calculates the cost of a failover: downtime and data loss. Pure. */
 
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
+import type { FailoverAction } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
+import type { Situation } from '../../model/situation.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
+import { mayHaveWrittenUntil } from '../nodes/unreachable-since.ts';
 
 /** A failure is dated to the poll that has found it, unless the last sign of life is older than this. */
 export const POLL_PRECISION_MS = 5 * MINUTE_MS;
@@ -12,19 +18,49 @@ export interface FailoverCost {
   readonly outageMs: number | null;
   /** How much earlier the outage may have begun. */
   readonly uncountedMs?: number | undefined;
-  /** The backup's age when the service failed, which is the data loss. Null: none, or unknown. */
+  /** The backup's age when the source last ran, which is the data loss. Null: none, or unknown. */
   readonly lostMs: number | null;
 }
 
-export function failoverCost({ kind, status, data }: Operation): FailoverCost {
-  const { detectedAt, downSince, verifiedAt, answeredAt, backupAt, uncountedMs } = data;
+export function failoverCost(op: Operation): FailoverCost {
+  const { kind, status, data } = op;
+  const { detectedAt, downSince, verifiedAt, answeredAt, uncountedMs } = data;
   if (kind !== 'failover' || status !== 'done' || detectedAt === null)
     return { outageMs: null, lostMs: null };
   return {
     outageMs: verifiedAt === null ? null : (answeredAt ?? verifiedAt) - (downSince ?? detectedAt),
     ...(uncountedMs === undefined ? {} : { uncountedMs }),
-    lostMs: backupAt === null ? null : Math.max(detectedAt - backupAt, 0),
+    lostMs: lostTimeMs(op),
   };
+}
+
+/** A guest keeps writing after its service has failed, so the loss lasts until it stopped. Null: no backup is known. */
+export function lostTimeMs({ data, steps, createdAt }: Operation): number | null {
+  const { backupAt, ranUntil, detectedAt } = data;
+  if (backupAt === null) return null;
+  if (restoresOwnBackup(data)) return 0;
+  const stop = steps.find(({ name, task }) => name === 'stop source' && task !== null);
+  return Math.max((stop?.endedAt ?? ranUntil ?? detectedAt ?? createdAt) - backupAt, 0);
+}
+
+/** The source's own backup may have been copied to a storage of the target. */
+export function restoresOwnBackup({ volid, ownBackup }: Operation['data']): boolean {
+  return volid !== null && ownBackup !== undefined && archiveOf(volid) === archiveOf(ownBackup);
+}
+
+/** The latest time at which a failover's source may have run, as far as is known when the failover begins. */
+export function sourceRanUntil(
+  { state, inventory, now }: Pick<Situation, 'state' | 'inventory' | 'now'>,
+  { firstFailureAt, streak }: GuestState,
+  { from, sourceAlive }: FailoverAction,
+): number {
+  if (streak?.kind === 'stopped') return streak.since;
+  if (sourceAlive) return now;
+  const seenAt = state.lastSeenOnline[nodeKey(from)] ?? 0;
+  // Without quorum, no poll records since when a node is silent. But if it failed with its guest, the checks show that.
+  const hasFailedWithNode =
+    firstFailureAt !== null && streak?.kind !== 'failing' && seenAt <= firstFailureAt + MEMBERSHIP_LAG_MS;
+  return hasFailedWithNode ? firstFailureAt : mayHaveWrittenUntil(state, inventory, from, now);
 }
 
 /** From the stop of a working guest until its copy passed its checks. Null: this is no completed planned move. */

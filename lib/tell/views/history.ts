@@ -170,7 +170,7 @@ export function historyDetail(row: HistoryRow): string[] {
     ...(downtime === null ? [] : [`  downtime   ${downtime} (until the guest passed its checks)`]),
     ...(row.lostMs === null
       ? []
-      : [`  data loss  ${formatDuration(row.lostMs)} (from the backup to the failure)`]),
+      : [`  data loss  ${formatDuration(row.lostMs)} (from the backup until the source last ran)`]),
     ...row.steps.map(({ step, status, startedAt, tookMs, note }) =>
       [
         `  +${formatDuration(Math.max(startedAt - row.startedAt, 0)).padEnd(12)}`,

@@ -48,7 +48,7 @@ test('an operation shows the downtime, the data loss and the duration of each st
     `${ID}  failover web: done, took 2 min`,
     '  reason     three failed checks',
     '  downtime   5 min (until the guest passed its checks)',
-    '  data loss  4 h (from the backup to the failure)',
+    '  data loss  4 h (from the backup until the source last ran)',
     '  +5 s          restore (55 s) — restored on pve2',
     '  +1 min        verify health FAILED',
   ]);
