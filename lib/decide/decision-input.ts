@@ -14,6 +14,8 @@ export interface DecideInput extends Situation {
   /** Copies that this or another process is creating. */
   readonly pendingCopies: readonly PendingCopy[];
   readonly request?: FailoverRequest | undefined;
+  /** The request is for a failback, so no advice names one. */
+  readonly isFailback?: boolean | undefined;
   /** Entries that get no decision. They only locate the other members of a `keepApart` group. */
   readonly neighbours?: Inventory['guests'] | undefined;
   /** The target of a failover that has been decided on. Placement only checks whether that target still fits. */

@@ -38,6 +38,8 @@ const RESULT_LINE = /^TASK (?:ERROR: |(?=OK$|WARNINGS: \d+$))(.+)/;
 const LOG_TAIL = 100;
 
 export interface TaskWait {
+  /** Gets the path of the file that a vzdump has left on its node, because its worker or that node has failed. */
+  readonly onIncompleteArchive?: (path: string) => void;
   readonly clock: Clock;
   /** The wait ends after this many milliseconds; the task itself continues. */
   readonly limitMs: number;
@@ -96,14 +98,16 @@ async function followTask(
   let logAt = -Infinity;
   let grownAt = startedAt;
   let logError: string | null = null;
-  let remains = '';
+  let archive: string | undefined;
+
+  const onWorkerDied = (): void => (archive === undefined ? undefined : wait.onIncompleteArchive?.(archive));
 
   async function fetchLog(): Promise<void> {
     const lines = await api.taskLog(upid, { start: read, ...(signal === undefined ? {} : { signal }) });
     if (lines.length === 0) return;
     grownAt = clock.now();
     read += lines.length;
-    remains = incompleteArchiveText(lines) ?? remains;
+    archive = incompleteArchiveIn(lines) ?? archive;
     log.push(...lines);
     log.splice(0, log.length - LOG_TAIL);
     onLog?.(lines);
@@ -134,11 +138,10 @@ async function followTask(
       if (!isTransient(error)) throw unreadableStateError(name, error);
       silent = error.message;
       failedPolls++;
-      if ((await isDown?.()) === true)
-        throw unknownEnd(
-          `${name} was interrupted because its node is offline (${error.message})${remains}`,
-          error,
-        );
+      if ((await isDown?.()) === true) {
+        onWorkerDied();
+        throw unknownEnd(`${name} was interrupted because its node is offline (${error.message})`, error);
+      }
       const silentMs = clock.now() - answeredAt;
       if (silentMs >= MAX_UNRESPONSIVE_MS && failedPolls >= MIN_FAILED_POLLS)
         throw unknownEnd(
@@ -146,7 +149,7 @@ async function followTask(
           error,
         );
     }
-    if (end !== null) return resultOrThrow(name, upid, end, log, remains);
+    if (end !== null) return resultOrThrow(name, upid, end, log, onWorkerDied);
     const elapsedMs = clock.now() - startedAt;
     onProgress?.({ elapsedMs, line: log.at(-1) ?? null, silent });
     if (silent === null) await wait.whileRunning?.();
@@ -173,36 +176,38 @@ function isTransient(error: unknown): error is PveError {
 }
 
 /**
- * What a vzdump leaves if its worker cannot clean up; null: these lines name no archive file. Until its end, the file
+ * What a vzdump leaves if its worker cannot clean up; undefined: these lines name no archive file. Until its end, the file
  * has the extension `.dat` (Proxmox's source), so it is neither listed nor pruned.
  */
-function incompleteArchiveText(lines: readonly string[]): string | null {
+function incompleteArchiveIn(lines: readonly string[]): string | undefined {
   const [stem] = lines.flatMap(
     (line) => /^INFO: creating vzdump archive '([^']+)\.\w+'/.exec(line)?.[1] ?? [],
   );
-  return stem === undefined ? null : `; delete its incomplete archive ${stem}.dat, which no job prunes`;
+  return stem === undefined ? undefined : `${stem}.dat`;
 }
 
-/** `remains`: added if the worker has died. */
+/** `onWorkerDied`: called before the error for that is thrown. */
 function resultOrThrow(
   name: string,
   upid: string,
   exitstatus: string,
   log: readonly string[],
-  remains: string,
+  onWorkerDied: () => void,
 ): TaskResult {
   if (isSuccessStatus(exitstatus)) return { exitstatus };
   const line = failureLine(log);
   const { user = '', node = 'its node' } = parseUpid(upid) ?? {};
-  if (exitstatus === 'unexpected status' || exitstatus === '')
+  if (exitstatus === 'unexpected status' || exitstatus === '') {
+    onWorkerDied();
     throw new TaskEndedError(
       `${name} ended without a result (unexpected status): ${
         line === null
           ? `its worker crashed or was killed${lastOf(log)}`
           : explainFailure(name, line, log, user)
-      }${remains}`,
+      }`,
       { outcome: 'unknown' },
     );
+  }
   throw new TaskEndedError(`${name} failed: ${explainFailure(name, line ?? exitstatus, log, user)}`, {
     outcome: 'refused',
     hint: leftoverSnapshotAdvice(line ?? exitstatus, node),

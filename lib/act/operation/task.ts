@@ -26,6 +26,7 @@ import { retryWhileConfigLocked } from './config-lock.ts';
 import { withFreeSpaceWatch } from './free-space-watch.ts';
 import { recordRunning } from './heartbeat.ts';
 import { estimatorFromJournals } from './journals.ts';
+import { reportIncompleteArchive } from './leftover-notes.ts';
 import { recordOwnStop } from './own-stop.ts';
 import { progressOf } from './progress.ts';
 import { pollForEffect } from './read-back.ts';
@@ -166,6 +167,7 @@ export async function awaitTask(
     ...(request.endsWithNode === true
       ? { isDown: () => isOffline(context, request.cluster, task.node) }
       : {}),
+    onIncompleteArchive: (path) => reportIncompleteArchive(context, task.node, path),
     onLog: (lines) => {
       freeze = lines.reduce(freezeAfter, freeze);
       const before = message;

@@ -39,13 +39,20 @@ export function homeOf(
 /**
  * The health gate of a failback, which is never urgent. An unhealthy guest stays where it is: it would not be healthy
  * at home either, and the move would add downtime. `wayBack`: the better advice if its copy has never worked.
+ * `isOnlyMove`: its original takes the space that any other move there would need.
  */
 export function failbackHealthGate(
   { name }: ProtectedGuest,
   { kind, reason }: Verdict,
   home: Target,
   wayBack: string | null = null,
+  isOnlyMove = false,
 ): Gate {
+  if (kind === 'unhealthy' && wayBack === null && isOnlyMove)
+    return pass(
+      'home',
+      `the guest is unhealthy (${reason}), and fits on ${home.node} only in place of its original`,
+    );
   return kind === 'healthy' || kind === 'stopped-by-hand'
     ? pass(
         'home',

@@ -59,7 +59,6 @@ export function choosePlacement(input: PlacementInput): Placement {
     const issues = duringOutage(issuesOnTarget(target, input), input.failedNode);
     const barred: Blocker | null =
       nodeBlocker(target, input) ??
-      (isHome(target, input) ? input.home?.bar : null) ??
       antiAffinityBlocker(target, input) ??
       issues.find((issue) => issue.severity === 'blocks') ??
       (input.isMade === true
@@ -67,7 +66,9 @@ export function choosePlacement(input: PlacementInput): Placement {
         : (input.unreadable?.get(what) ??
           backupBlocker(target, input) ??
           unmeasurableBlocker(target, input) ??
-          vmidBlocker(target, input)));
+          vmidBlocker(target, input))) ??
+      // An operator may override this one, so it comes last: the advised command must meet no other.
+      (isHome(target, input) ? (input.home?.bar ?? null) : null);
     if (barred === null)
       found.push({
         target,

@@ -119,8 +119,10 @@ test('a backup whose worker died names its incomplete archive', async () => {
     "INFO: creating vzdump archive '/var/lib/vz/dump/vzdump-qemu-101-2026_11_22-12_00_00.vma.zst'",
     ...Array.from({ length: 200 }, () => 'INFO:   1% (1.0 GiB of 100.0 GiB) in 3s'),
   ]);
-  const error = await failure(waitForTask(api, UPID, { clock: jumpingClock(), limitMs: 60_000 }));
-  assert.ok(error.message.includes('/var/lib/vz/dump/vzdump-qemu-101-2026_11_22-12_00_00.vma.dat'));
+  const paths: string[] = [];
+  const onIncompleteArchive = (path: string) => void paths.push(path);
+  await failure(waitForTask(api, UPID, { clock: jumpingClock(), limitMs: 60_000, onIncompleteArchive }));
+  assert.deepEqual(paths, ['/var/lib/vz/dump/vzdump-qemu-101-2026_11_22-12_00_00.vma.dat']);
 });
 
 test('the wait continues if the node briefly does not respond', async () => {

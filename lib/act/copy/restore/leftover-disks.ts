@@ -1,23 +1,24 @@
 /** Reports the disks that an interrupted restore has left without a config. */
 
+import { isSameLocation } from '../../../decide/copies/clusters-and-vmids.ts';
 import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../../model/cluster/observation.ts';
 import { storageOf } from '../../../model/cluster/volid.ts';
 import type { Copy } from '../../../model/decision.ts';
-import { INTERNAL } from '../../../model/internal.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import type { StepNote } from '../../../model/step-note.ts';
 import { readOldDisks } from '../../../observe/cluster/old-disks.ts';
 import { shellOutput } from '../../../observe/nodes/shell-reads.ts';
 import { orUnknown, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { listed, shellWord } from '../../../util/text.ts';
+import { reportLeftover, type Reporting } from '../../operation/leftover-notes.ts';
 import { observeGuestFresh } from '../../operation/observe-fresh.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
 
 export const LIST_DISKS_STEP = 'list disks';
+const STRANDED_MAX = 5;
 
 type Place = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
-type Reporting = Pick<OperationContext, 'guest' | 'reporter'>;
 
 /**
  * Names the disks that no config refers to any more. They are not deleted, because those of a VM may include disks that
@@ -37,7 +38,7 @@ export async function reportLeftoverDisks(context: OperationContext, remains: Pl
   if (left.length + problems.length === 0) return { note: 'no disk is left', result: 'skipped' };
   if (left.length === 0) reportPossibleDisks(context, remains, await loggedDisks(context, remains));
   else
-    reportDisks(
+    await reportDisks(
       context,
       remains,
       left.map(({ volume }) => volume.volid),
@@ -71,7 +72,7 @@ export async function reportSkippedDisks(
   if (output === null || config === undefined) return reportPossibleDisks(context, copy, []);
   const used = new Set(Object.values(config.values).flatMap((value) => value.split(/[,=]/)));
   const left = output.match(/^\S+-disk-\d+\S*/gm)?.filter((volid) => !used.has(volid)) ?? [];
-  if (left.length > 0) reportDisks(context, copy, left);
+  if (left.length > 0) await reportDisks(context, copy, left);
 }
 
 /**
@@ -104,7 +105,18 @@ export function freeDisksAdvice(node: string, volids: readonly string[]): string
   return `if you need none of their data, run \`${free}\` on ${node}`;
 }
 
-function reportDisks(context: Reporting, remains: Place, volids: readonly string[]): void {
+/** The state keeps the names, since a token may not be able to list these disks when they are in the way. */
+export async function reportDisks(
+  context: OperationContext,
+  remains: Place,
+  volids: readonly string[],
+): Promise<void> {
+  const { cluster, node, vmid } = remains;
+  await context.state.update(({ containers: { [context.guest.name]: record } }) => {
+    if (record === undefined) return;
+    const others = (record.strandedDisks ?? []).filter((left) => !isSameLocation(left, remains));
+    record.strandedDisks = [...others, { cluster, node, vmid, volids: [...volids] }].slice(-STRANDED_MAX);
+  });
   report(
     context,
     remains.node,
@@ -125,16 +137,8 @@ export function reportPossibleDisks(context: Reporting, remains: Place, names: r
   );
 }
 
-function report({ guest, reporter }: Reporting, node: string, problem: string, next: string): void {
-  reporter.report({
-    kind: 'note',
-    level: 'warn',
-    container: guest.name,
-    title: `${guest.name}: leftover disks on ${node}`,
-    text: `${problem}; ${next}`,
-    urgent: true,
-    [INTERNAL]: { isHarmless: true, next },
-  });
+function report(context: Reporting, node: string, problem: string, next: string): void {
+  reportLeftover(context, `leftover disks on ${node}`, problem, next);
 }
 
 /** The disks in the log of the last restore, for a token that may not list them. A power cut can lose that log. */

@@ -1,0 +1,132 @@
+/** Invariant 30 after a move: what the guest has left on a node takes the space that its next recovery needs. */
+
+import assert from 'node:assert/strict';
+import { story, type Play } from '../../compare/directed.ts';
+
+const TIGHT = { gigabytes: 20, room: 1 } as const;
+const FAILBACK = 'proxwarden failback web --original-vmid';
+
+/** No move overwrites an original that has one. */
+const SNAPSHOT = 'snapshot kept of 101, 30h ago';
+
+const hasOriginal = ({ stage }: Play): boolean =>
+  stage.lab.storages.disks.some(({ vmid, node }) => vmid === 101 && node === 'pve1');
+
+for (const layout of [{ setup: 'cron' }, { setup: 'init', isVm: true }] as const) {
+  const name = layout.setup;
+  story(`the warning after a move advises the failback (${name})`, { ...TIGHT, ...layout }, async (play) => {
+    await play.minutes(25 * 60);
+    const received = play.listen();
+    await play.firstMove();
+    await play.minutes(130);
+    assert.deepEqual(
+      received().flatMap(({ commands }) => commands.filter((line) => line.includes(' web'))),
+      [FAILBACK],
+    );
+    await play.owner.insist(FAILBACK);
+    assert.deepEqual([play.isUp, play.running?.vmid], [true, 101]);
+  });
+
+  story(
+    `if the new node fails, the step deletes the original (${name})`,
+    { ...TIGHT, ...layout },
+    async (play) => {
+      await play.firstMove();
+      play.owner.forgetAlerts();
+      await play.home.step('kill pve2');
+      await play.minutes(5);
+      await play.owner.recover();
+      assert.deepEqual([play.isUp, play.running?.node, hasOriginal(play)], [true, 'pve1', false]);
+      assert.deepEqual([...play.reader.faults], []);
+    },
+  );
+
+  story(
+    `if only the service fails there, the step is a failback that works (${name})`,
+    { ...TIGHT, ...layout },
+    async (play) => {
+      await play.firstMove();
+      await play.minutes(70);
+      const received = play.listen();
+      play.owner.forgetAlerts();
+      play.breakService('pve2');
+      await play.minutes(12);
+      assert.deepEqual([...new Set(received().flatMap(({ commands }) => commands))], [FAILBACK]);
+      await play.owner.recover();
+      assert.deepEqual([play.isUp, play.running?.vmid, play.owner.commands], [true, 101, 1]);
+    },
+  );
+}
+
+story(
+  'with space for another copy, an unhealthy guest is still not failed back',
+  { gigabytes: 20 },
+  async (play) => {
+    await play.firstMove();
+    play.breakService('pve2');
+    await play.minutes(1);
+    assert.equal((await play.run('failback web --original-vmid')).code, 4);
+  },
+);
+
+story('the refusal of a failback advises no failback', TIGHT, async (play) => {
+  await play.home.step(SNAPSHOT);
+  await play.firstMove();
+  const { code, output, commands } = await play.run('failback web --keep-original');
+  assert.equal(code, 4);
+  assert.match(output, /the original, CT 101/);
+  assert.ok(!commands.includes('pct destroy 101'));
+  assert.doesNotMatch(output, /saves the original's own data/);
+});
+
+async function failNewNode(play: Play): Promise<void> {
+  await play.home.step('kill pve2', 'wait 3m', 'pvecm expected 1 on pve1');
+  await play.minutes(4);
+}
+
+story('nothing deletes the original automatically', TIGHT, async (play) => {
+  await play.firstMove();
+  await failNewNode(play);
+  await play.run('failover --node pve2 --confirm-off pve2 --yes');
+  await play.run('cleanup web --now --yes');
+  await play.minutes(15);
+  assert.deepEqual([play.isUp, hasOriginal(play)], [false, true]);
+});
+
+story('without a usable backup, no step deletes the original', TIGHT, async (play) => {
+  await play.firstMove();
+  await play.home.step('unmount nas');
+  await failNewNode(play);
+  const { code, commands } = await play.run('failover --node pve2');
+  assert.deepEqual([code, commands.filter((line) => line.includes('destroy'))], [4, []]);
+});
+
+story('an old copy goes before the original', { gigabytes: 20, room: 2, nodes: 2 }, async (play) => {
+  await play.home.step(SNAPSHOT);
+  await play.firstMove();
+  await play.run('failover web --planned --to pve1');
+  await play.run('failover web --planned --to pve2');
+  await play.minutes(3);
+  await failNewNode(play);
+  const { output, commands } = await play.run('failover --node pve2');
+  assert.match(output, /pve1 has the old copy CT 2000101 and the original, CT 101/);
+  assert.deepEqual(commands, ['pct destroy 2000101', 'proxwarden failover web']);
+});
+
+for (const isVm of [false, true])
+  story(
+    `what an interrupted restore has left is named (${isVm ? 'VM' : 'container'})`,
+    { ...TIGHT, isVm },
+    async (play) => {
+      const node = isVm ? 'pve1' : 'pve2';
+      await play.home.step(`after /POST .nodes.pve2.(lxc|qemu) vmid=1000101/: in 170s: kill ${node}`);
+      play.later(22, `revive ${node}`);
+      play.breakService('pve1');
+      await play.minutes(50);
+      assert.ok(!play.isUp);
+      const { output } = await play.run('failover web');
+      assert.match(output, /pve2 has \S*(CT )?\S*1000101\S* from an interrupted restore/);
+      await play.owner.recover();
+      assert.deepEqual([play.isUp, play.running?.node], [true, 'pve2']);
+    },
+  );
