@@ -3,10 +3,15 @@
 import { LATEST_BACKUP } from '../../decide/backups/choose.ts';
 import { resolveNodeKey } from '../../decide/brakes/begin-suspension.ts';
 import { parseTarget } from '../../decide/copies/clusters-and-vmids.ts';
+import { continueFrom, ifFailed } from '../../decide/remedies/failed-node.ts';
+import { twoNodesOf, whyVotesStay } from '../../decide/two-nodes/lone-node.ts';
 import type { FailoverRequest } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
-import { EXIT, InputError, type ExitCode } from '../../util/errors.ts';
+import { advice } from '../../model/remedy.ts';
+import { hasQuorum, readMembership } from '../../state/directory/members.ts';
+import { isSharedByNodes } from '../../state/on-nodes/local-record.ts';
+import { EXIT, InputError, ReadOnlyStateError, type ExitCode } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import { parseDuration } from '../../util/units.ts';
 import { UsageError } from '../arguments/usage-errors.ts';
@@ -66,8 +71,24 @@ export async function withFailoverSession(
       args.confirmOff === undefined
         ? null
         : resolveNodeKey(session.inventory, session.state.read(), args.confirmOff);
-    return work(session, { ...args, names, confirmOff });
+    return work(session, { ...args, names, confirmOff }).catch((error: unknown) => {
+      throw error instanceof ReadOnlyStateError && name !== undefined
+        ? withNodeCommand(session, error)
+        : error;
+    });
   });
+}
+
+/** On the last of two nodes, only the command for the whole node restores quorum. */
+function withNodeCommand({ inventory, state }: Session, error: ReadOnlyStateError): ReadOnlyStateError {
+  const nodes =
+    isSharedByNodes(state) && !hasQuorum() ? twoNodesOf(state.read(), readMembership().node) : null;
+  if (nodes === null || whyVotesStay(inventory.clusters[nodes.cluster]) !== null) return error;
+  const peer = { cluster: nodes.cluster, node: nodes.other };
+  const steps = advice`check the power and network cable of ${peer.node}. If it has failed, ${continueFrom(inventory, nodes.node, peer)}`;
+  return steps === null
+    ? error
+    : new ReadOnlyStateError(error.message, { hint: ifFailed(steps), cause: error });
 }
 
 function sessionOptions(

@@ -6,11 +6,13 @@ import type { ClusterView, Observation } from '../../model/cluster/observation.t
 import { newTokenCommand } from '../../model/cluster/token-advice.ts';
 import type { Decision } from '../../model/decision.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
-import { type Remedy } from '../../model/remedy.ts';
+import { advice, type Advice, type Remedy } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { outdatedText } from '../copies/outdated-view.ts';
+import { ifFailed } from '../remedies/failed-node.ts';
+import { continueManually } from '../remedies/safeguards.ts';
 import { bootOrder, type BootOrder } from './boot-order.ts';
 import { clusterDownAlert, stalledNodes, type ClusterDownInput } from './cluster-down.ts';
 import { reconnectAdvice, isolatedNodes } from './disagreement.ts';
@@ -71,6 +73,15 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
     const next = clusterDown === null ? nextStep(known, view, order) : (order?.text ?? clusterDown.next);
     const isDown = clusterDown !== null || reportsNoQuorum(view, decisions);
     const isUrgent = (isDown && !isOutageExpected(known, view)) || isTokenRejected(known, view);
+    const manual = order === null ? manualVotesAdvice(known, view) : null;
+    if (manual !== null) {
+      const text = withClusterPrefix(
+        view,
+        `${view.awaitsVotes?.node} has no quorum without ${view.awaitsVotes?.other}`,
+      );
+      const step = { next: manual.text, remedies: manual.remedies };
+      return [{ kind: 'sight', cluster: view.cluster, text, ...(isUrgent ? { urgent: true } : {}), ...step }];
+    }
     const remedies = [...(view.remedies ?? []), ...(next === order?.text ? order.remedies : [])];
     return (clusterDown === null ? view.problems : [clusterDown.text]).map(
       (text, index, all): PollProblem => ({
@@ -83,6 +94,15 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
       }),
     );
   });
+}
+
+/** Null unless only an operator can restore the quorum of one of two nodes. */
+export function manualVotesAdvice(
+  { inventory }: Pick<VisibilityInput, 'inventory'>,
+  view: ClusterView,
+): Advice | null {
+  const check = `check the power and network cable of ${view.awaitsVotes?.other}`;
+  return ifFailed(advice`${check}. If it has failed, ${continueManually(inventory, view)}`);
 }
 
 function unknownQuorumProblem(view: ClusterView): PollProblem | null {

@@ -104,6 +104,13 @@ export function failOver(
     : unlessWorking(seen, target, `run \`${command}\` on ${runOn}`, { kind: 'fail-over', command, runOn });
 }
 
+/** For the node that is left of two, and has no quorum. It needs no poll, since that node runs. */
+export function continueFrom(inventory: Clusters, survivor: string, target: Target): Advice | null {
+  const command = failoverNodeCommand(inventory, target);
+  const off = unlessLastNode({ survivor }, target, unplugText(target.node), { kind: 'power-off' });
+  return advice`${off}, then ${unlessLastNode({ survivor }, target, `run \`${command}\``, { kind: 'fail-over', command })}`;
+}
+
 /** The start of a sentence, for nodes whose fences accept no confirmation yet; empty: all accept one. */
 export function allowConfirmation(inventory: Clusters, targets: readonly Target[]): string {
   const lacking = targets.filter(

@@ -5,12 +5,19 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { advice, type Advice } from '../../model/remedy.ts';
-import { unplug, unplugText, type Observed } from './failed-node.ts';
+import { failOver, unplug, unplugText, type Observed } from './failed-node.ts';
 import { unlessLastNode } from './last-node.ts';
 
 /** Only for a guest of a mutual pair without which ProxWarden could not ask for the confirmation to start it. */
 export const KEEP_ONBOOT =
   'set failover: { autostart: pve, returnRisk: accepted } and enable "Start at boot"';
+
+const LOWER_VOTES = 'pvecm expected 1';
+
+/** The same step for a prediction's list of commands. */
+export function lowerVotesLine(node: string, other: string): string {
+  return `${LOWER_VOTES}   # on ${node}, once ${other} is unplugged`;
+}
 
 /** Lets `node` continue without `other`, unless a node has quorum. The caller checks that `node` is not outdated. */
 export function lowerVotes(
@@ -18,7 +25,7 @@ export function lowerVotes(
   { node, other }: { readonly node: string; readonly other: string },
 ): Advice | null {
   if (view.quorate) return null;
-  const command = 'pvecm expected 1';
+  const command = LOWER_VOTES;
   const subject = nodeKey({ cluster: view.cluster, node });
   const lower: Advice = {
     text: `run \`${command}\` on ${node}`,
@@ -26,6 +33,17 @@ export function lowerVotes(
   };
   const peer = { cluster: view.cluster, node: other };
   return advice`${unlessLastNode({ survivor: node }, peer, unplugText(other), { kind: 'power-off' })}, then ${lower}`;
+}
+
+/** The operator's way to continue without one of two nodes. Quorum alone recovers no guest. */
+export function continueManually(inventory: Observed['inventory'], view: ClusterView): Advice | null {
+  const { cluster, awaitsVotes: nodes } = view;
+  if (nodes === undefined) return null;
+  const recover = failOver(
+    { inventory, observation: { clusters: { [cluster]: view } } },
+    { cluster, node: nodes.other },
+  );
+  return advice`${lowerVotes(view, nodes)}${advice`. To recover its guests, ${recover}` ?? ''}`;
 }
 
 /** The last resort for an original on a failed node. There is no risk while that node has no power. */

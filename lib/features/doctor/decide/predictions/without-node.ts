@@ -8,21 +8,21 @@ import type { ClusterFacts } from '../facts.ts';
 
 /**
  * The other nodes' view once `node` is gone. Quorum needs more than half of the votes. `alone`: the surviving node of
- * two continues.
+ * two continues, or an operator has lowered its votes.
  */
 export function viewWithoutNode(
   view: ClusterView,
   node: string,
   facts: ClusterFacts | undefined,
   at: number,
-  alone: SurvivingNode | null = null,
+  alone: SurvivingNode | 'lowered' | null = null,
 ): ClusterView {
   const gone = view.endpoints.filter((e) => e.node === node).map((e) => e.endpoint);
   const isGone = (endpoint: string): boolean => gone.includes(endpoint);
   const remaining = view.endpoints.find((e) => e.ok && e.quorate && !isGone(e.endpoint));
   if (view.via === null) return view;
   if (remaining === undefined) return viewWithoutQuorum(view, 'no response', isGone);
-  const quorate = view.standalone || quorateWithout(view.nodes, node, facts);
+  const quorate = view.standalone || alone === 'lowered' || quorateWithout(view.nodes, node, facts);
   if (!quorate && alone === null)
     return {
       ...viewWithoutQuorum(view, 'no response', isGone),
