@@ -31,7 +31,7 @@ const About = z.object({
   backupAt: z.number().optional(),
   /** The parts of the stored text and title that only `status` and the log show, mostly because these facts repeat them. */
   omitted: z.array(z.string()).optional(),
-  /** The gate that prevents a failover, or the finding of the daily check. */
+  /** The gate that prevents a failover, the finding of the daily check, or `failure` for a move that was rolled back. */
   obstacle: z.string().optional(),
   /** What ProxWarden does about an outage without an operator, and when it expects to be done, or to end its wait. */
   recovery: z.enum(['failover', 'restart', 'wait']).optional(),

@@ -49,7 +49,6 @@ const RULES = {
   error: {
     allowsManualFailover: true,
     isErrorState: true,
-    hasOwnAlert: true,
     skipsDailyWarning: true,
     helpsInAdvance: true,
   },

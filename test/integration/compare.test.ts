@@ -4,11 +4,12 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { judge, Outcome } from '../compare/outcome.ts';
+import { Player } from '../compare/play.ts';
 import { storyOf } from '../compare/story.ts';
 
-/** 0.9.0 gives up on the large guest of this seed, which 0.8.0 recovers. */
-const REGRESSION = { seed: '87', before: 'ed9cf3f73', after: '39f045b83' };
-const hasHistory = spawnSync('git', ['cat-file', '-e', REGRESSION.before]).status === 0;
+/** In the story of this seed, 0.10.0 leaves the guest down for lack of space, and its messages are false. */
+const REGRESSION = { seed: '28', after: 'f306bc7c3' };
+const hasHistory = spawnSync('git', ['cat-file', '-e', REGRESSION.after]).status === 0;
 const skip = !hasHistory && 'this clone lacks the earlier releases; run `git fetch --unshallow`';
 
 function compare(variables: Record<string, string>, ...refs: string[]) {
@@ -19,14 +20,27 @@ function compare(variables: Record<string, string>, ...refs: string[]) {
   });
 }
 
-test('a worse story exits with 1, and shows both timelines', { skip }, () => {
-  const { status, stdout } = compare({ SEED: REGRESSION.seed }, REGRESSION.before, REGRESSION.after);
+test('a worse story exits with 1, and shows both timelines and its faults', { skip }, () => {
+  const { status, stdout } = compare({ SEED: REGRESSION.seed }, 'HEAD', REGRESSION.after);
   assert.equal(status, 1);
-  assert.match(stdout, /^=== before\n[^]+^=== after\n[^]+^seed 87: worse\n[^]+commands 0 → 1/m);
+  assert.match(stdout, /^=== before\n[^]+^=== after\n[^]+^seed 28: worse\n[^]+lastUnrecovered 0 → 1/m);
+  assert.match(
+    stdout,
+    /fault: the title does not name the failed node[^]+fault: stays down after the last node/,
+  );
+  assert.match(stdout, /^1 with a fault, 0 before$/m);
 });
 
+/** One for each setup. */
+for (const seed of [8, 18, 29, 10, 6, 87])
+  test(`the story of seed ${seed} has no fault`, async () => {
+    const player = new Player(storyOf(seed));
+    const { violations } = await player.play();
+    assert.deepEqual([player.faults, violations], [[], 0]);
+  });
+
 test('a commit shows no difference from itself', () => {
-  const { status, stdout } = compare({ SEED: REGRESSION.seed }, 'HEAD', 'HEAD');
+  const { status, stdout } = compare({ SEED: '8' }, 'HEAD', 'HEAD');
   const [, before, after] = /^=== before\n([^]+)\n=== after\n([^]+)\nseed /.exec(stdout) ?? [];
   assert.equal(status, 0);
   assert.ok(before !== undefined && before === after);
@@ -57,7 +71,7 @@ for (const [verdict, change] of [
     assert.equal(judge(USUAL, { ...USUAL, ...change }).verdict, verdict);
   });
 
-test('the stories vary every dimension, and their troubles end by the deadline', () => {
+test('the stories vary every dimension, and their timed troubles end by the deadline', () => {
   const stories = Array.from({ length: 300 }, (_, n) => storyOf(n + 1));
   const countOf = (of: (story: (typeof stories)[number]) => unknown): number => new Set(stories.map(of)).size;
   assert.deepEqual(
@@ -69,8 +83,12 @@ test('the stories vary every dimension, and their troubles end by the deadline',
       countOf(({ outages }) => outages),
       countOf(({ trouble }) => trouble?.kind),
       countOf(({ intervention }) => intervention?.does),
+      countOf(({ trouble }) => trouble?.needsRepair),
+      countOf(({ stopSeconds }) => stopSeconds),
+      countOf(({ button }) => button),
+      countOf(({ ending }) => ending),
     ],
-    [4, 2, 7, 4, 4, 10, 7],
+    [6, 2, 7, 4, 4, 10, 7, 3, 3, 4, 2],
   );
   for (const { trouble, deadline } of stories)
     assert.ok(trouble === null || (trouble.minutes > 0 && trouble.from + trouble.minutes <= deadline + 0.1));

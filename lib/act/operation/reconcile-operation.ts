@@ -14,6 +14,8 @@ interface Options {
   readonly data?: Partial<Operation['data']>;
   readonly describeOldCopy?: () => Promise<OldCopy>;
   readonly isTidying?: boolean;
+  /** Not even another notification mentions it. */
+  readonly isQuiet?: boolean;
 }
 
 /** For a change of ProxWarden's own leftovers and records, which is no reason for a notification. */
@@ -27,7 +29,7 @@ export function reconcileAction(
   guest: ProtectedGuest,
   reason: string,
   steps: readonly Step[],
-  { data = {}, describeOldCopy, isTidying = false }: Options = {},
+  { data = {}, describeOldCopy, isTidying = false, isQuiet = false }: Options = {},
 ): (context: ActContext) => Promise<boolean> {
   return async (context) => {
     const { operations, runtime, reporter } = context;
@@ -40,7 +42,7 @@ export function reconcileAction(
         kind: 'reconciled',
         container: guest.name,
         text: reason,
-        [INTERNAL]: { isTidying },
+        [INTERNAL]: { isTidying, isQuiet },
         ...(oldCopy === undefined ? {} : { oldCopy }),
       });
     } catch (error) {

@@ -12,6 +12,8 @@ export interface ReconcileFinding {
   readonly remedies?: Advice['remedies'] | undefined;
   /** Two copies are running, or are about to. This must be alerted even if it is being fixed. */
   readonly loud?: boolean;
+  /** Two copies are running, and only an operator may stop one. That comes before any other problem of the guest. */
+  readonly runsTwice?: true;
   /** Fixes the problem and returns whether that succeeded; null: an operator must fix it. */
   readonly act: ((context: ActContext) => Promise<boolean>) | null;
   /** The problem resolves when a node recovers or a backup ends, so it is reported but requires no action. */

@@ -6,6 +6,7 @@
 
 import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
+import { storedGuests } from '../../decide/copies/removed-guests.ts';
 import { stopCopyByPower } from '../../decide/remedies/running-node.ts';
 import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
@@ -69,11 +70,14 @@ export async function planBootWatch(
   const { cluster } = place;
   const api = apis.get(cluster);
   if (api === undefined || inventory.clusters[cluster]?.pair === undefined) return null;
-  const records = state.read().containers;
-  const guests = Object.values(inventory.guests).filter((guest) => {
+  const known = state.read();
+  const records = known.containers;
+  // Whatever its mode is now, and even without an entry, a guest that has left must not start a second time.
+  const entries = [...Object.values(inventory.guests), ...storedGuests(inventory, known)];
+  const guests = [...new Map(entries.map((guest) => [guest.name, guest])).values()].filter((guest) => {
     const record = records[guest.name];
     const hasLeft = record?.current != null && record.current.epoch > 0 && record.current.cluster !== cluster;
-    return guest.mode === 'protect' && hasLeft && clustersOf(guest, record).includes(cluster);
+    return hasLeft && clustersOf(guest, record).includes(cluster);
   });
   if (guests.length === 0) return null;
   // A node that already has power may have been running its guests for days.

@@ -1,13 +1,14 @@
 /** The gates that only an automatic action must pass. Pure. */
 
 import type { Gate } from '../../model/decision.ts';
+import { ruleOf } from '../../model/gate-rules.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { advice } from '../../model/remedy.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
 import { failedNodeOf, limitGate, nodeNeedingFence } from '../brakes/limits.ts';
 import { viewsOf } from '../copies/clusters-and-vmids.ts';
 import type { GuestCase } from '../decision-input.ts';
-import { fail, waitGate, pass } from '../gate.ts';
+import { fail, waitGate, pass, withRemedy } from '../gate.ts';
 import { knownOffline } from '../health/verdict.ts';
 import { bootGate } from '../nodes/booting.ts';
 import { afterCableCheck, failOver } from '../remedies/failed-node.ts';
@@ -65,7 +66,16 @@ export function automaticGates(input: GuestCase): Gate[] {
     ...others.filter((gate) => gate !== null),
     limitGate(input, failedNodeOf(input), input.guest.name),
     nodesGate(input),
-  ];
+  ].map((gate) => (!gate.ok && ruleOf(gate).isErrorState === true ? withNodeCommand(input, gate) : gate));
+}
+
+/** An `ack` alone brings no guest of a failed node back, and that node's command needs no `ack`. */
+function withNodeCommand(input: GuestCase, gate: Gate): Gate {
+  const { current } = input.copies;
+  if (current === null || !isNodeOffline(input) || input.isPrediction === true) return gate;
+  const command = failOver(input, current);
+  const steps = isNodePoweredOff(input) ? command : afterCableCheck(current.node, command);
+  return steps === null ? gate : withRemedy(gate, steps);
 }
 
 /** The proof that a node is off was given only to start the guests of the other one. */

@@ -27,9 +27,10 @@ export function nodesDown(situation: Situation, decisions: readonly Decision[]):
     const view = current === null ? undefined : situation.observation.clusters[current.cluster];
     const failed = gates.filter(({ ok }) => !ok);
     const needsOperator =
-      failed.some(({ gate, confirms }) => gate === 'auto' || confirms !== undefined) ||
-      tooOldBackup({ gates }) !== undefined;
-    // An error state or a suspension has a separate alert.
+      failed.some(
+        (gate) => gate.gate === 'auto' || gate.confirms !== undefined || ruleOf(gate).isErrorState === true,
+      ) || tooOldBackup({ gates }) !== undefined;
+    // A suspension has a separate alert.
     const isHeld = failed.some((gate) => ruleOf(gate).hasOwnAlert === true);
     return kind === 'blocked' &&
       needsOperator &&

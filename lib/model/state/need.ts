@@ -20,12 +20,16 @@ export const Need = z.object({
   fingerprint: z.string().optional(),
   /** What the alert covers now, such as guests. */
   parts: z.array(z.string()).optional(),
+  /** A part that is added once it has lasted (tell/notify/news.ts). */
+  pendingStep: z.object({ part: z.string(), since: z.number() }).optional(),
   /** The last poll could neither see the condition nor rule it out. */
   isUnknown: z.literal(true).optional(),
   /** Only the cluster shows this problem of a guest, so passing checks do not end it. */
   isAboutCopies: z.literal(true).optional(),
   /** The condition has ended, but the guest has not recovered. The entry only prevents a second notification. */
   dormant: z.literal(true).optional(),
+  /** When it became dormant. Releases before 0.11.0 drop it, which can only bring an alert forward. */
+  dormantAt: z.number().optional(),
   /** It has been sent as an urgent alert, which its all-clear must know. */
   wasUrgent: z.literal(true).optional(),
   /** The version that finds this condition, while an earlier one that polls the same state does not. */

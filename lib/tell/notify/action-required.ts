@@ -18,9 +18,9 @@ import {
   nextSteps,
   reasonsOf,
 } from '../progress/group-messages.ts';
-import { errorStateReason } from './alerts.ts';
 import type { OpenAlert } from './compose.ts';
 import { failedRunKey } from './failed-run-alert.ts';
+import { errorStateReason } from './guest-alerts.ts';
 import { claimsOf, itemsOf } from './items.ts';
 import { worded } from './notices.ts';
 
@@ -41,7 +41,7 @@ export function requiredActions(
   only?: ReadonlySet<string>,
 ): RequiredAction[] {
   const errors = Object.entries(containers).flatMap(([container, { error }]): RequiredAction[] =>
-    error === null
+    error === null || isAboutFailedNode(needs[`container ${container}`])
       ? []
       : [
           {
@@ -61,10 +61,16 @@ export function requiredActions(
   const moved = Object.keys(containers).filter(
     (name) => (containers[name]?.lastFailoverAt ?? 0) > (lastRunAt ?? 0),
   );
-  const hasEnded = (key: string, container: string | null): boolean => {
+  const hasEnded = (key: string, container: string | null, guests: readonly string[] = []): boolean => {
     if (container !== null) return moved.includes(container);
     // An isolated node does not see the polls of the others.
     if (kindOf(key) === 'service') return ownNode !== undefined;
+    // The advice for a lack of space assumes the guest as the daily check saw it.
+    const hasChanged = (name: string): boolean =>
+      containers[name]?.down === true ||
+      busy.has(name) ||
+      (containers[name]?.lastFailoverAt ?? 0) > (ahead?.at ?? Infinity);
+    if (key === 'ahead target' && guests.length > 0 && guests.every(hasChanged)) return true;
     // `doctor` has seen the repair.
     if (kindOf(key) === 'ahead' && ahead?.found.every((found) => `ahead ${found.key}` !== key) === true)
       return true;
@@ -77,7 +83,7 @@ export function requiredActions(
     ]): RequiredAction[] =>
       conditionOf(key)?.inStatus === 'top' &&
       dormant !== true &&
-      !hasEnded(key, container) &&
+      !hasEnded(key, container, about?.guests) &&
       !known.has(container) &&
       !isAcknowledged(containers, container, next)
         ? [
@@ -95,6 +101,13 @@ export function requiredActions(
   );
   return [...failedRunActions({ failedRuns, runners, silent }), ...errors, ...others].filter(
     ({ container }) => container === null || (!busy.has(container) && (only?.has(container) ?? true)),
+  );
+}
+
+/** The alert about a failed node comes before the error state of its guest. */
+function isAboutFailedNode(need: Need | undefined): boolean {
+  return (
+    need?.dormant !== true && (need?.about?.kind === 'node-down' || need?.about?.kind === 'node-shut-down')
   );
 }
 

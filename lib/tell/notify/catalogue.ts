@@ -225,6 +225,7 @@ const CAUSES = {
     title: ({ guests }) => `a check of ${guests} is denied access`,
     effect: () => 'The server responds, so ProxWarden restarts and moves nothing for it.',
   },
+  'runs-twice': { title: (facts) => `${are(facts)} running twice` },
   stopped: { title: (facts) => `${are(facts)} stopped` },
   unprotected: { title: (facts) => `${are(facts)} not protected` },
   'no-failover': {
@@ -255,7 +256,8 @@ const CAUSES = {
   },
   'no-cluster-fs': { title: ({ name }) => `/etc/pve is unavailable on ${name}` },
   unreachable: {
-    title: ({ name }) => `${name} ${name.includes(' ') ? 'are' : 'is'} unreachable`,
+    title: ({ name, is, state }) =>
+      `${name} ${name.includes(' ') ? (state === 'past' ? 'were' : 'are') : is} unreachable`,
     todo: ({ name }) => `check the power and network cable of ${name}`,
   },
   impaired: { title: () => 'ProxWarden may not be able to fail over' },
@@ -305,7 +307,11 @@ const EVENTS = {
   'not-moved-back': { title: ({ guests, n }) => `${guests} ${n('has', 'have')} not moved back` },
   started: { title: ({ guests, n }) => `${guests} ${n('has', 'have')} been started` },
   failed: { title: ({ guests, name }) => `the ${name} of ${guests} has FAILED` },
-  cancelled: { title: ({ guests, name }) => `the ${name} of ${guests} was cancelled`, ...DECIDES_AGAIN },
+  cancelled: {
+    title: ({ guests, name, obstacle }) =>
+      `the ${name} of ${guests} ${obstacle === undefined ? 'was cancelled' : 'did not succeed'}`,
+    ...DECIDES_AGAIN,
+  },
   'no-help': { title: (facts) => `${are(facts)} still down after a ${facts.name}`, ...DECIDES_AGAIN },
   'old-copy-stopped': {
     title: ({ guests }) => `an old copy of ${guests} ran, and was stopped`,
@@ -403,6 +409,14 @@ export function titleOf(about: About, room = TITLE_MAX): string | undefined {
 export function defaultStep(about: About | undefined): string | null {
   const todo = about?.state === undefined ? getOwn(WORDINGS, about?.kind ?? '')?.todo : undefined;
   return about === undefined || todo === undefined ? SEE_STATUS : todo(factsOf(about));
+}
+
+/** The step for a notice that names no command anywhere. */
+export function lastResort(about: About | undefined): string {
+  const [guest, second] = about?.guests ?? [];
+  return about?.kind === 'failed' && guest !== undefined && second === undefined
+    ? `fix the cause, which \`proxwarden history ${guest}\` shows; if ${guest} stays down, run \`proxwarden failover ${guest}\``
+    : SEE_STATUS;
 }
 
 /** Empty unless the condition is known to be present, or has cost a downtime. */

@@ -9,13 +9,14 @@ import { capitalize, listed } from '../../util/text.ts';
 import { formatMoment, formatSince, formatSpan } from '../../util/units.ts';
 import { reasonsOf } from '../progress/group-messages.ts';
 import { delayOf } from './bundling.ts';
-import { effectOf, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf } from './catalogue.ts';
+import { effectOf, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf, type Kind } from './catalogue.ts';
 import { itemsOf } from './items.ts';
 import type { Message } from './message.ts';
-import type { Notice } from './notices.ts';
+import { HOLD_MS, type Holds, type Notice } from './notices.ts';
 import { hasEnded, rolesIn, sectionsOf, timeOf, withoutOvertaken, type Section } from './sections.ts';
 
 const NOTHING_TO_DO = 'Nothing to do.';
+const RUNNING: ReadonlySet<string> = new Set<Kind>(['up', 'up-again', 'unverified', 'started']);
 const GUESTS_MAX = 30;
 /** The title of a further event need not fit a lock screen. */
 const ALSO_MAX = 80;
@@ -51,8 +52,9 @@ export function composeMessage(
   // Such a message is about the open alert itself.
   const isInHand = lead.first.urgency === 'urgent' || lead.about?.kind === 'request';
   const start = asking === undefined ? [noStepLine(isInHand ? [] : open)] : askingLines(asking, lead, now);
+  const asksNothing = asking === undefined && (isInHand || open.length === 0);
   // The guests that are still to come qualify that.
-  if (start[0] === NOTHING_TO_DO && lead.about?.pending !== undefined) start[0] += ` ${body.shift() ?? ''}`;
+  if (asksNothing && lead.about?.pending !== undefined) start[0] += ` ${body.shift() ?? ''}`;
   return {
     title,
     text: [
@@ -74,7 +76,20 @@ export function composeMessage(
         : noticeItems(notice, sections.find((section) => section.first === notice)?.steps[0]),
     ),
     at: Math.max(...shown.map((notice) => notice.at)),
+    holds: holdsOf(current, now, asksNothing),
   };
+}
+
+/** A recovery that is promised without a step begins a hold, and the report that the guest runs ends it. */
+function holdsOf(sections: readonly Section[], now: number, asksNothing: boolean): Holds {
+  return Object.fromEntries(
+    sections.flatMap(({ about }) => {
+      const { kind = '', recovery, guests = [], dueAt = 0 } = about ?? {};
+      const isPromise = asksNothing && (recovery !== undefined || kind === 'failover-started');
+      const hold = isPromise ? { at: now, until: Math.max(now + HOLD_MS, dueAt) } : { at: 0, until: 0 };
+      return isPromise || RUNNING.has(kind) ? guests.map((guest) => [guest, hold] as const) : [];
+    }),
+  );
 }
 
 /** `step`: that of its section, which may come from the catalogue. */

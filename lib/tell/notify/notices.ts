@@ -6,6 +6,8 @@ import { conditionOf, type ConditionKey } from '../../model/conditions.ts';
 import type { Topic } from '../../model/inventory/notify.ts';
 import { Claim } from '../../model/items.ts';
 import { StoredRemedies } from '../../model/remedy.ts';
+import type { Need } from '../../model/state/need.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 import { titleOf, type KnownAbout } from './catalogue.ts';
 
 export const Notice = z.object({
@@ -56,6 +58,13 @@ export type Notice = z.infer<typeof Notice>;
 
 /** How long the notice that a guest is up waits for the end of its failover: long enough to back up a small copy. */
 export const UP_DELAY_MS = 60_000;
+
+/** By guest: when a message about it last asked for nothing, and until when that holds (invariant 17). */
+export const Holds = z.record(z.string(), z.object({ at: z.number(), until: z.number() }));
+export type Holds = z.infer<typeof Holds>;
+
+/** How long a message that asks for nothing holds, unless it names a later time. */
+export const HOLD_MS = 20 * MINUTE_MS;
 
 export type Urgency = Notice['urgency'];
 
@@ -133,6 +142,7 @@ export interface Alert extends AlertContent {
   readonly parts?: string[] | undefined;
   /** As in `Need`. */
   readonly release?: string;
+  readonly pendingStep?: Need['pendingStep'];
   readonly isUnknown?: true;
   readonly isAboutCopies?: true | undefined;
   /** When the trouble began, if that may be long before the alert. */

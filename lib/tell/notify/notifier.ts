@@ -21,7 +21,7 @@ import { unlessFlapping } from './flapping.ts';
 import { withoutEndedWarnings, withoutLogDetails } from './for-people.ts';
 import { withHost, type Button, type Message } from './message.ts';
 import { unlessConfirmed } from './node-down.ts';
-import type { Notice } from './notices.ts';
+import type { Holds, Notice } from './notices.ts';
 import type { OutboxEntry, OutboxStore } from './outbox.ts';
 import { unlessAllClearFollows } from './pause-alerts.ts';
 import { isMailQueued, isResendDue, MailQueuedError, severityOf } from './proxmox.ts';
@@ -41,6 +41,8 @@ export interface Notifier {
   flush(signal?: AbortSignal): Promise<void>;
   /** Whether a notice of the last minute has yet to be sent, which the next full run may do. */
   hasNews(): boolean;
+  /** A notice that is about to be sent holds until then. */
+  holds(): Holds;
   /** The queued notices whose last delivery has failed. */
   undelivered(): readonly Notice[];
   /** Whether one of them is still urgent. Beside other targets, `proxmox` does not count: many homes cannot send mail. */
@@ -155,19 +157,22 @@ export function createNotifier({
     // A notice that has joined since may be an alarm, which needs the message's own title and buttons.
     const isRetry = entries.every((entry) => entry.delivered !== undefined);
     const delivered = new Set(isRetry ? first?.delivered : []);
+    let holds: Holds | undefined;
     try {
       if (target === CLUSTER_LOG)
         failures.push(
           ...(await logTitle(composeMessage(asOfNow(news), runtime.clock.now()), runtime, signal)),
         );
-      else if (mailedAt === undefined)
+      else if (mailedAt === undefined) {
+        const message = messageFor(target, asOfNow(news));
         await waitingFor(
           `${target.name} to accept a notification`,
-          deliver(target, messageFor(target, asOfNow(news)), runtime, signal, delivered),
+          deliver(target, message, runtime, signal, delivered),
         );
-      else if (await isMailQueued(mailedAt, runtime, signal))
+        ({ holds } = message);
+      } else if (await isMailQueued(mailedAt, runtime, signal))
         throw new MailQueuedError(mailedAt, first?.failedBesideMail);
-      outbox.settle(entries, null);
+      outbox.settle(entries, null, { holds });
     } catch (error) {
       const why = messageOf(error);
       failures.push(why);
@@ -215,6 +220,14 @@ export function createNotifier({
       tolerate(() => outbox.waiting())?.some(
         ({ failure, notice }) => failure === null && Math.abs(runtime.clock.now() - notice.at) < MINUTE_MS,
       ) === true,
+    holds() {
+      const sent = tolerate(() => outbox.holds()) ?? {};
+      const queued = (tolerate(() => outbox.waiting()) ?? []).flatMap(({ failure, notice: { container } }) =>
+        failure === null && container !== null ? container : [],
+      );
+      const held = queued.map((guest) => [guest, { at: sent[guest]?.at ?? 0, until: Infinity }] as const);
+      return { ...sent, ...Object.fromEntries(held) };
+    },
     undelivered: () => failedEntries().map(({ notice }) => notice),
     hasStuckAlert() {
       const stuck = failedEntries().filter(({ target }) => main.some(({ name }) => name === target));

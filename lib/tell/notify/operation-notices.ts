@@ -124,9 +124,11 @@ export function endedNotice(event: Ended, at: number): Notice | null {
 function aboutEnd(event: Ended): KnownAbout {
   const { of, status, failback, [INTERNAL]: ending } = event;
   const name = failback === true ? 'failback' : ending?.isPlanned === true ? 'move' : of;
+  const hasFailed = (ending?.statusLabel ?? status) !== status;
   if (status === 'cancelled')
     return {
-      kind: (ending?.statusLabel ?? status) === status ? 'cancelled' : 'no-help',
+      kind: hasFailed && of !== 'failover' ? 'no-help' : 'cancelled',
+      ...(hasFailed && of === 'failover' ? { obstacle: 'failure' } : {}),
       name,
       recovery: ending?.isAutomatic === true && event.next === undefined ? 'wait' : undefined,
     };

@@ -16,7 +16,7 @@ import { isOnClusterFs } from '../../util/cluster-files.ts';
 import { StateError } from '../../util/errors.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { bundle } from './bundling.ts';
-import { Notice } from './notices.ts';
+import { Holds, Notice } from './notices.ts';
 import { isRationed, SentTitles, withSent } from './rationing.ts';
 
 /** A run has this long to send a message. After that another run may try. */
@@ -55,6 +55,8 @@ const Outbox = z.object({
   /** Keys of the notices that were added, newest last. */
   known: z.array(z.string()),
   sent: SentTitles.optional(),
+  /** Releases before 0.11.0 drop it, which can only bring an alert forward. */
+  holds: Holds.optional(),
 });
 type Outbox = z.infer<typeof Outbox>;
 
@@ -63,6 +65,8 @@ export interface OutboxStore {
   exists(): boolean;
   /** All queued messages. Throws FailedError if the file cannot be trusted. */
   waiting(): readonly OutboxEntry[];
+  /** Those of the last day's messages. */
+  holds(): Holds;
   /** Queues notices durably for each subscribed target, skipping known ones. */
   add(notices: readonly Notice[], targets: readonly NotifyTarget[]): void;
   /**
@@ -79,7 +83,7 @@ export interface OutboxStore {
   settle(
     taken: readonly OutboxEntry[],
     failure: string | null,
-    progress?: Pick<OutboxEntry, 'mailedAt' | 'failedBesideMail' | 'delivered'>,
+    progress?: Pick<OutboxEntry, 'mailedAt' | 'failedBesideMail' | 'delivered'> & Pick<Outbox, 'holds'>,
   ): readonly OutboxEntry[];
 }
 
@@ -108,6 +112,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
   return {
     exists: () => file.read() !== null,
     waiting: () => read().waiting,
+    holds: () => read().holds ?? {},
     add(notices, targets) {
       if (notices.length === 0) return;
       // Each run offers the notices of the last day's journals again, which needs neither the lock nor a write.
@@ -163,11 +168,15 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         });
       });
     },
-    settle(taken, failure, { mailedAt, ...progress } = {}) {
+    settle(taken, failure, { mailedAt, holds = {}, ...progress } = {}) {
       if (taken.length === 0) return [];
       const now = clock.now();
       return change((outbox) => {
         const lost: OutboxEntry[] = [];
+        const recent = Object.entries({ ...outbox.holds, ...holds }).filter(
+          ([, { until }]) => until > now - DAY_MS,
+        );
+        outbox.holds = recent.length === 0 ? undefined : Object.fromEntries(recent);
         outbox.waiting = outbox.waiting.filter((entry) => {
           if (!taken.some(same(entry))) return true;
           if (failure === null) return false;

@@ -5,7 +5,15 @@ import { groupBy } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
 import { HOUR_MS } from '../../util/units.ts';
 import { nextSteps } from '../progress/group-messages.ts';
-import { defaultStep, isKnown, joinsNodes, quotesTitle, SEE_STATUS, titleOf } from './catalogue.ts';
+import {
+  defaultStep,
+  isKnown,
+  joinsNodes,
+  lastResort,
+  quotesTitle,
+  SEE_STATUS,
+  titleOf,
+} from './catalogue.ts';
 import { commandsIn } from './items.ts';
 import type { Notice } from './notices.ts';
 
@@ -179,7 +187,7 @@ function sectionOf(notices: readonly Notice[], all: readonly Notice[]): Section[
   // `status` would only repeat what this message advises.
   const advised = notices.map((notice) => ({ ...notice, ...withAdviceFirst(notice.text) }));
   if (advised.some(({ next }) => next !== undefined)) return sectionOf(advised, all);
-  return [{ ...common, steps: all.some(({ next }) => next !== undefined) ? [] : [fallback] }];
+  return [{ ...common, steps: all.some(({ next }) => next !== undefined) ? [] : [lastResort(common.about)] }];
 }
 
 /** Joins the steps that differ only in their last command, as those of guests with different backups do. */

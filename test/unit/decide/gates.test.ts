@@ -274,7 +274,7 @@ test('failed failovers are retried with growing delays', () => {
   const after = (times: number, at: number) => dueWorld().record('dns', { undone: { times, at } }).decides();
   assert.equal(after(2, NOW).kind, 'failover');
   const waits = after(4, NOW - MINUTE);
-  assert.equal(waits.kind, 'wait');
+  assert.equal(waits.kind, 'blocked');
   assert.match(waits.why, /retry: the last 4 failovers did not succeed; next attempt in 3 min/);
   assert.equal(after(4, NOW - 4 * MINUTE).kind, 'failover');
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { emptyGuestState, emptyState } from '../../../../lib/model/state/empty-state.ts';
 import { requiredActions } from '../../../../lib/tell/notify/action-required.ts';
-import { errorStateReason } from '../../../../lib/tell/notify/alerts.ts';
+import { errorStateReason } from '../../../../lib/tell/notify/guest-alerts.ts';
 
 const ERROR = { at: 1, reason: 'no copy answered', operation: 'op-1' };
 

@@ -1,0 +1,49 @@
+/** What is news in an outage: a step that the owner has not been given yet. Pure. */
+
+import { sentOf, type Need } from '../../model/state/need.ts';
+import type { GuestState } from '../../model/state/state.ts';
+import { MINUTE_MS } from '../../util/units.ts';
+import { commandsIn } from './items.ts';
+import type { Alert } from './notices.ts';
+
+const PREFIX = 'step ';
+const TEXT_MAX = 200;
+/** A node that boots, or a backup, causes a passing obstacle, which is usually over after this time. */
+const SETTLE_MS = 3 * MINUTE_MS;
+
+/**
+ * The parts of an alert that its step adds, so that it is sent again as soon as it asks for something else. A step is
+ * known by its commands, or else by its words; figures and the values of flags change with time. After an `ack`, the
+ * owner has done what was asked, so every step is news. A recovery makes the alert forget its parts.
+ */
+export function partsOfStep(
+  next: string | undefined,
+  record: Pick<GuestState, 'ackedAt'> | undefined,
+): string[] {
+  if (next === undefined) return [];
+  const commands = commandsIn(next).map(({ command }) => command.replaceAll(/(--[\w-]+) [^-\s]\S*/g, '$1'));
+  const words = next.replaceAll(/[\d.]+( [A-Za-z]{1,3}\b)?/g, '').slice(0, TEXT_MAX);
+  const round = record?.ackedAt === undefined ? '' : `${record.ackedAt} `;
+  return (commands.length > 0 ? commands : [words]).map((step) => `${PREFIX}${round}${step}`);
+}
+
+/** Like `partsOfStep`. But once the owner has been asked, another step without a command is news only if it lasts. */
+export function newsOfStep(
+  next: string | undefined,
+  record: Pick<GuestState, 'ackedAt'> | undefined,
+  need: Need | undefined,
+  now: number,
+): Pick<Alert, 'pendingStep'> & { readonly parts: string[] } {
+  const parts = partsOfStep(next, record);
+  const asked = (sentOf(need)?.parts ?? []).filter((part) => part.startsWith(PREFIX));
+  const [part] = parts;
+  if (part === undefined || asked.length === 0 || asked.includes(part) || commandsIn(next ?? '').length > 0)
+    return { parts };
+  const since = need?.pendingStep?.part === part ? need.pendingStep.since : now;
+  return Math.abs(now - since) >= SETTLE_MS ? { parts } : { parts: asked, pendingStep: { part, since } };
+}
+
+/** Whether the alert asks for a step that ends an outage, and not only for one about a leftover. */
+export function isAboutOutage({ parts = [] }: Alert): boolean {
+  return parts.some((part) => part.startsWith(PREFIX));
+}
