@@ -6,6 +6,8 @@
 import { countFailover } from '../../decide/brakes/limits.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -85,12 +87,15 @@ export async function completeFailover(
 /** Completes the failovers whose copies a poll has found healthy. `isHeld`: whether a guest must be left alone now. */
 export async function completeLateFailovers(
   context: ActContext,
+  { clusters }: Observation,
   isHeld: (name: string) => boolean,
 ): Promise<void> {
   for (const guest of Object.values(context.inventory.guests)) {
     const { unfinished, verdict, current = null } = context.state.read().containers[guest.name] ?? {};
     if (unfinished === undefined || current === null || verdict?.kind !== 'healthy') continue;
     if (guest.mode === 'off' || current.was !== undefined || isHeld(guest.name)) continue;
+    // The hooks run only for a copy that its node shows to be the current one.
+    if (!apiResponds(clusters[current.cluster], current.node)) continue;
     const failover = unfinishedFailover(context, guest.name, current);
     try {
       if (failover !== undefined) await completeAfterPoll(context, guest, failover, current);

@@ -56,7 +56,7 @@ export const CORE_TASKS: readonly HousekeepingTask[] = [
   {
     name: 'finish the failovers of late copies',
     needs: ['valid inventory'],
-    run: (s, run) => completeLateFailovers(s, (name) => isBusyOrHeld(run, name)),
+    run: (s, run) => completeLateFailovers(s, run.observation, (name) => isBusyOrHeld(run, name)),
   },
   { name: 'renew the instance notes', needs: [], run: (s, run) => renewInstanceNotes(s, run.observation) },
   { name: 'save the configs of copies', needs: [], run: (s, run) => saveConfigs(s, run.observation) },

@@ -66,6 +66,19 @@ test('a pause postpones the final steps', () =>
     ...finished(1),
   ]));
 
+test("the final steps wait until the copy's node responds", () =>
+  play({}, [
+    ...LATE,
+    'hang pve2',
+    'fix web',
+    'cron 2',
+    ...finished(0),
+    'unhang pve2',
+    'cron 2',
+    'join',
+    ...finished(1),
+  ]));
+
 test('a hook that fails is reported, and is not repeated', () =>
   play({}, [
     ...LATE,
