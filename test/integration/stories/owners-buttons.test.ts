@@ -276,3 +276,15 @@ test('a sleeping VM is failed over when its node fails', () =>
     'cron 5',
     'expect running web on pve2',
   ]));
+
+test('a planned move that is killed while it waits for a slow shutdown is resumed', () =>
+  playHome({}, [
+    'cron',
+    'web needs 7m to shut down',
+    'in 200s: runner dies',
+    'run failover web --planned',
+    'expect exit killed',
+    'cron 6',
+    'expect answers web',
+    NO_HARD_STOP,
+  ]));
