@@ -39,6 +39,13 @@ export const Need = z.object({
 });
 export type Need = z.infer<typeof Need>;
 
+/** Begins a part that stands for a step (tell/notify/news.ts). No name of a guest or node has a space. */
+export const STEP_PART = 'step ';
+
+export function isStepPart(part: string): boolean {
+  return part.startsWith(STEP_PART);
+}
+
 /** The kinds of 0.5.0, which takes any other key in `needs` for an alert that has ended. Never change this list. */
 const SHARED_KINDS = new Set<ConditionKind | undefined>([
   'container',

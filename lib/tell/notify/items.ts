@@ -4,7 +4,7 @@ import { isDangerousCommand } from '../../decide/remedies/dangerous-command.ts';
 import { conditionOf } from '../../model/conditions.ts';
 import type { Claim, Item, PlainCommand } from '../../model/items.ts';
 import type { Remedy } from '../../model/remedy.ts';
-import type { Need } from '../../model/state/need.ts';
+import { isStepPart, type Need } from '../../model/state/need.ts';
 
 /** The alert's own condition, followed by the outages that it reports while it lasts. */
 export function claimsOf(
@@ -22,7 +22,9 @@ export function claimsOf(
   const titled = about?.kind === 'node-down' || about?.kind === 'node-shut-down' ? (about.name ?? []) : [];
   const outages = [...new Set([titled, parts].flat())].flatMap((part): Claim[] => {
     if (/^[\w.-]+\/[\w-]+$/.test(part)) return [{ condition: 'node-down', subject: part, state }];
-    return kind === 'sight' ? [{ condition: 'guest-down', subject: part, state: 'unknown' }] : [];
+    return kind === 'sight' && !isStepPart(part)
+      ? [{ condition: 'guest-down', subject: part, state: 'unknown' }]
+      : [];
   });
   return [own, ...outages];
 }

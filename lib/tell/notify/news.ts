@@ -1,12 +1,11 @@
 /** What is news in an outage: a step that the owner has not been given yet. Pure. */
 
-import { sentOf, type Need } from '../../model/state/need.ts';
+import { isStepPart, sentOf, STEP_PART, type Need } from '../../model/state/need.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { commandsIn } from './items.ts';
 import type { Alert } from './notices.ts';
 
-const PREFIX = 'step ';
 const TEXT_MAX = 200;
 /** A node that boots, or a backup, causes a passing obstacle, which is usually over after this time. */
 const SETTLE_MS = 3 * MINUTE_MS;
@@ -24,7 +23,7 @@ export function partsOfStep(
   const commands = commandsIn(next).map(({ command }) => command.replaceAll(/(--[\w-]+) [^-\s]\S*/g, '$1'));
   const words = next.replaceAll(/[\d.]+( [A-Za-z]{1,3}\b)?/g, '').slice(0, TEXT_MAX);
   const round = record?.ackedAt === undefined ? '' : `${record.ackedAt} `;
-  return (commands.length > 0 ? commands : [words]).map((step) => `${PREFIX}${round}${step}`);
+  return (commands.length > 0 ? commands : [words]).map((step) => `${STEP_PART}${round}${step}`);
 }
 
 /** Like `partsOfStep`. But once the owner has been asked, another step without a command is news only if it lasts. */
@@ -35,7 +34,7 @@ export function newsOfStep(
   now: number,
 ): Pick<Alert, 'pendingStep'> & { readonly parts: string[] } {
   const parts = partsOfStep(next, record);
-  const asked = (sentOf(need)?.parts ?? []).filter((part) => part.startsWith(PREFIX));
+  const asked = (sentOf(need)?.parts ?? []).filter(isStepPart);
   const [part] = parts;
   if (part === undefined || asked.length === 0 || asked.includes(part) || commandsIn(next ?? '').length > 0)
     return { parts };
@@ -45,5 +44,5 @@ export function newsOfStep(
 
 /** Whether the alert asks for a step that ends an outage, and not only for one about a leftover. */
 export function isAboutOutage({ parts = [] }: Alert): boolean {
-  return parts.some((part) => part.startsWith(PREFIX));
+  return parts.some(isStepPart);
 }

@@ -76,6 +76,16 @@ story('a node that returns after a long outage gets time for its guest', { nodes
   );
 });
 
+story('an API that hangs after the confirmation is news', { setup: 'init', gigabytes: 60 }, async (play) => {
+  await play.home.step('kill pve1');
+  await play.minutes(4);
+  const received = play.listen();
+  await play.home.step('after /POST .nodes.pve2.lxc vmid=1000101/: in 5s: hang pve2');
+  await play.owner.followAlert(1);
+  await play.minutes(16);
+  assert.ok(received().some(({ text }) => /^→.*`systemctl restart pveproxy pvedaemon` on pve2/.test(text)));
+});
+
 story('a move that makes progress for an hour needs no further alert', { gigabytes: 100 }, async (play) => {
   const received = play.listen();
   await play.firstMove();
