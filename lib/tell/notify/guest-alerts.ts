@@ -20,7 +20,6 @@ import type { Operation } from '../../model/operation.ts';
 import { countDoneSteps } from '../../model/phase.ts';
 import { nextStep } from '../../model/remedy.ts';
 import type { Situation } from '../../model/situation.ts';
-import { sentOf } from '../../model/state/need.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import { addTo } from '../../util/lists.ts';
 import { newsOfStep } from './news.ts';
@@ -170,12 +169,12 @@ function alertOf(
   const record = state.containers[container];
   const { down = false, verdict, lastHealthyAt } = record ?? {};
   const { next, remedies = [] } = all.find((why) => why.next !== undefined) ?? {};
-  // A step about a leftover is no news in an outage, but once it has been sent in one, neither is its repetition.
-  const isStepForOutage =
-    state.paused === null &&
-    decisions.every((each) => each.container !== container || each.verdict.kind !== 'healthy') &&
-    (isStuck || sentOf(state.needs[key]) === undefined);
-  const news = newsOfStep(isStepForOutage ? next : undefined, record, state.needs[key], observation.at);
+  const isFailing = decisions.every(
+    (each) => each.container !== container || each.verdict.kind !== 'healthy',
+  );
+  // A step about a leftover is no news in an outage, and neither is the owner's own pause.
+  const isAboutOutage = isStuck && isFailing && state.paused === null;
+  const news = newsOfStep(isAboutOutage ? next : undefined, record, state.needs[key], observation.at);
   // The step may contain that of another reason.
   const withoutStep = ({ text, next: own = next }: AlertReason): string =>
     splitOffStep({ text, next: next?.includes(own ?? '') === true ? own : next }).text;
@@ -187,6 +186,7 @@ function alertOf(
     about: down && verdict?.kind !== 'healthy' ? { kind: 'down' } : {},
     ...all[0],
     ...news,
+    isAboutOutage,
     parts: [
       ...all.flatMap(({ action, parts = [] }) => (action === undefined ? parts : [action.place, ...parts])),
       ...news.parts,

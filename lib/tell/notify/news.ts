@@ -29,20 +29,19 @@ export function partsOfStep(
 /** Like `partsOfStep`. But once the owner has been asked, another step without a command is news only if it lasts. */
 export function newsOfStep(
   next: string | undefined,
-  record: Pick<GuestState, 'ackedAt'> | undefined,
+  record: Pick<GuestState, 'ackedAt' | 'firstFailureAt'> | undefined,
   need: Need | undefined,
   now: number,
 ): Pick<Alert, 'pendingStep'> & { readonly parts: string[] } {
-  const parts = partsOfStep(next, record);
-  const asked = (sentOf(need)?.parts ?? []).filter(isStepPart);
-  const [part] = parts;
-  if (part === undefined || asked.length === 0 || asked.includes(part) || commandsIn(next ?? '').length > 0)
-    return { parts };
+  const [parts, sent] = [partsOfStep(next, record), sentOf(need)];
+  const asked = (sent?.parts ?? []).filter(isStepPart);
+  // An earlier release, or the alert about a leftover, may have given this step in this outage, without its parts.
+  const isOfOutage =
+    sent !== undefined && sent.at >= Math.max(record?.firstFailureAt ?? Infinity, record?.ackedAt ?? 0);
+  const given = isOfOutage && asked.length === 0 ? partsOfStep(need?.next, record) : [];
+  const [part] = parts.filter((each) => !asked.includes(each) && !given.includes(each));
+  if (part === undefined) return { parts: given.length === 0 ? parts : [] };
+  if (asked.length === 0 || commandsIn(next ?? '').length > 0) return { parts };
   const since = need?.pendingStep?.part === part ? need.pendingStep.since : now;
-  return Math.abs(now - since) >= SETTLE_MS ? { parts } : { parts: asked, pendingStep: { part, since } };
-}
-
-/** Whether the alert asks for a step that ends an outage, and not only for one about a leftover. */
-export function isAboutOutage({ parts = [] }: Alert): boolean {
-  return parts.some(isStepPart);
+  return Math.abs(now - since) >= SETTLE_MS ? { parts } : { parts: [], pendingStep: { part, since } };
 }

@@ -145,6 +145,8 @@ export interface Alert extends AlertContent {
   readonly pendingStep?: Need['pendingStep'];
   readonly isUnknown?: true;
   readonly isAboutCopies?: true | undefined;
+  /** Its step ends an outage of its guest, and is not only about a leftover. */
+  readonly isAboutOutage?: boolean;
   /** When the trouble began, if that may be long before the alert. */
   readonly beganAt?: number | undefined;
   /** How long to wait before notifying, because some problems resolve on their own. Default: no delay. */
