@@ -14,7 +14,10 @@ import { WorldFile } from '../support/harness/world.ts';
 import { MIB_PER_GB, MIB_PER_S, type Story } from './story.ts';
 
 export type Layout = Pick<Story, 'setup' | 'nodes' | 'isVm' | 'gigabytes' | 'room'> &
-  Partial<Pick<Story, 'stopSeconds'>>;
+  Partial<Pick<Story, 'stopSeconds'>> & {
+    /** Further lines of the guest's config. */
+    readonly config?: Readonly<Record<string, string>>;
+  };
 
 const NET = 'name=eth0,bridge=vmbr0,gw=10.0.0.1,hwaddr=BC:24:11:00:00:65,ip=10.0.0.101/16,type=veth';
 
@@ -22,7 +25,7 @@ function usesInit({ setup }: Pick<Layout, 'setup'>): boolean {
   return setup.startsWith('init') || setup === 'mutual';
 }
 
-function worldOf({ setup, nodes, isVm, gigabytes, room, stopSeconds = 0 }: Layout): WorldFile {
+function worldOf({ setup, nodes, isVm, gigabytes, room, stopSeconds = 0, config = {} }: Layout): WorldFile {
   const usedMiB = gigabytes * MIB_PER_GB;
   const web = {
     vmid: 101,
@@ -33,7 +36,7 @@ function worldOf({ setup, nodes, isVm, gigabytes, room, stopSeconds = 0 }: Layou
     diskMiB: gigabytes * 1200,
     usedMiB,
     ...(stopSeconds === 0 ? {} : { shutdownSeconds: stopSeconds }),
-    ...(isVm ? { agent: true } : { config: { net0: NET } }),
+    ...(isVm ? { agent: true, config } : { config: { net0: NET, ...config } }),
   };
   const nas = { id: 'nas', type: 'nfs', server: '10.0.0.9', content: ['backup'], shared: true, sizeMiB: 4e6 };
   const storage = setup === 'init without NAS' ? 'local' : setup === 'mutual' ? 'pbs-pve2' : 'nas';

@@ -93,6 +93,17 @@ story('nothing deletes the original automatically', TIGHT, async (play) => {
   assert.deepEqual([play.isUp, hasOriginal(play)], [false, true]);
 });
 
+story(
+  'the step names each disk of the original that is in no backup',
+  { ...TIGHT, isVm: true, config: { scsi1: 'local-lvm:vm-101-disk-1,backup=0,size=1G' } },
+  async (play) => {
+    play.edit(['guests', 'web', 'failover', 'acceptLoss'], ['scsi1']);
+    await play.firstMove();
+    await failNewNode(play);
+    assert.match((await play.run('failover --node pve2')).output, /→ .*all data of scsi1.*`qm destroy 101`/);
+  },
+);
+
 story('without a usable backup, no step deletes the original', TIGHT, async (play) => {
   await play.firstMove();
   await play.home.step('unmount nas');
