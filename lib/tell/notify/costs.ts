@@ -24,7 +24,7 @@ export function failoverCost(each: readonly About[], now: number, others: readon
       return 'No failover is possible now.';
     return guestsOf(each) === ''
       ? ''
-      : 'The data loss of a failover is unknown, because the last backup could not be read.';
+      : 'The data loss of a failover is unknown, and reaches back to the last backup.';
   }
   const whose = known.length < each.length + others.length ? ` of ${guestsOf(known)}` : '';
   const isUpTo = known.some(

@@ -59,6 +59,9 @@ export function guestAlerts(
   const situation = { inventory, observation, state, now };
   const reasons = obstacles(result, situation, running);
   const stuck = new Set(reasons.keys());
+  // The error state outlasts its outage, and one failed check is no new one.
+  for (const name of guestsInErrorState(state, result.decisions))
+    if (state.containers[name]?.down !== true) stuck.delete(name);
   // An operator's command may be at work despite the error state.
   for (const { container, deferred } of running) if (deferred === undefined) stuck.delete(container);
   for (const finding of findings.filter(({ isDuplicate, later }) => isDuplicate !== true && later !== true)) {

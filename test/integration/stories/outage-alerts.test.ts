@@ -169,6 +169,18 @@ story('at maxPerDay, a guest on an online node still needs `ack`', { nodes: 3 },
   assert.equal(advising(received(), /^proxwarden ack web$/).length, 1);
 });
 
+story('in the error state, a single failed check is no news', { nodes: 3 }, async (play) => {
+  play.edit(['defaults', 'failover', 'maxPerDay'], 1);
+  await play.firstMove();
+  await play.minutes(60);
+  await play.passingOutage(12);
+  assert.ok(play.record?.error != null);
+  const received = play.listen();
+  for (const step of ['break web', 'cron', 'fix web', 'cron 3', 'break web', 'cron', 'fix web', 'cron 3'])
+    await play.home.step(step);
+  assert.deepEqual(received(), []);
+});
+
 story('no notification is about a copy that never ran', { gigabytes: 20 }, async (play) => {
   const received = play.listen();
   play.trouble('start', 13);
