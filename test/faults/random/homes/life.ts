@@ -37,11 +37,13 @@ export async function live(home: Home): Promise<Result> {
   await life.change();
   await life.nights(2);
   const [jobs, recovering] = [await life.jobs(), await life.predicted()];
+  const { jobChanges } = home;
   await life.outage(recovering);
   await life.nights(3);
   await life.failBack();
   await life.nights(2);
-  await life.checkLeftovers(jobs);
+  // The owner may since have made the job smaller, as `init` has advised.
+  await life.checkLeftovers(home.jobChanges === jobChanges ? jobs : null);
   home.stage.check();
   const last = await life.predicted();
   const nodes = layout.nodes.map((node) =>
@@ -227,10 +229,11 @@ class Life {
     return JSON.stringify(data.map(({ id, vmid, all, storage }) => ({ id, vmid, all, storage })));
   }
 
-  async checkLeftovers(jobsBefore: string): Promise<void> {
+  async checkLeftovers(jobsBefore: string | null): Promise<void> {
     const home = this.#home;
     const told = home.messages.map(({ text }) => text).join('\n');
-    if ((await this.jobs()) !== jobsBefore) this.faults.add('15: the backup jobs have changed');
+    if (jobsBefore !== null && (await this.jobs()) !== jobsBefore)
+      this.faults.add('15: the backup jobs have changed');
     for (const { name, vmid, node } of this.guests) {
       const copy = home.running(name);
       if (copy?.node !== node) continue;
