@@ -9,12 +9,3 @@ export function hasConnectivity({ canaries, clusters }: Observation): boolean {
     Object.values(clusters).some(({ endpoints }) => endpoints.some(({ ok }) => ok))
   );
 }
-
-/**
- * Whether checks that are all inconclusive point to this host's network. While a node responds, only a silent canary
- * does, and only if no other problem explains it.
- */
-export function isHostNetworkInDoubt(observation: Observation, hasOtherProblem: boolean): boolean {
-  if (!hasConnectivity(observation)) return true;
-  return !hasOtherProblem && observation.canaries.some(({ answered }) => !answered);
-}

@@ -242,7 +242,7 @@ test('skips a guest with a running operation, and only reports a guest in observ
   assert.deepEqual([told?.act, more], [null, []]);
   assert.match(
     told?.text ?? '',
-    /^CT 101 on pve1 is an old copy .*; no action taken because the guest has mode: observe$/,
+    /^CT 101 on pve1 is an old copy .*; no action taken because the guest has mode: observe; run `pct set 101 --onboot 0 && pct stop 101` on pve1$/,
   );
 });
 
