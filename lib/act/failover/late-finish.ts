@@ -90,8 +90,9 @@ export async function completeLateFailovers(
   { clusters }: Observation,
   isHeld: (name: string) => boolean,
 ): Promise<void> {
+  const { containers } = context.state.read();
   for (const guest of Object.values(context.inventory.guests)) {
-    const { unfinished, verdict, current = null } = context.state.read().containers[guest.name] ?? {};
+    const { unfinished, verdict, current = null } = containers[guest.name] ?? {};
     if (unfinished === undefined || current === null || verdict?.kind !== 'healthy') continue;
     if (guest.mode === 'off' || current.was !== undefined || isHeld(guest.name)) continue;
     // The hooks run only for a copy that its node shows to be the current one.
