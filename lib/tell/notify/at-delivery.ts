@@ -3,6 +3,7 @@
 import { isEndedByReturn } from '../../decide/nodes/recheck-after-return.ts';
 import { expectedArrivals } from '../../decide/times/forecast.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import { kindOf } from '../../model/conditions.ts';
 import type { Claim } from '../../model/items.ts';
 import { getOwn } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
@@ -29,9 +30,21 @@ export function atDelivery(notices: readonly Notice[], present: Progress): Notic
           ? withoutAdvice(notice)
           : { ...withoutAdvice(notice), title: notice.title, about: notice.about };
       const current = isAlert(notice) && (lastRunAt ?? 0) > notice.at ? refresh(notice, present) : notice;
-      return current === null ? past : withOutlook(current, present);
+      return current === null ? past : withOutlook(withCurrentJobStep(current, present), present);
     })
     .map((notice) => withoutFalseEnds(notice, present));
+}
+
+/**
+ * The step replaces a job's whole list of vmids, so an outdated one would drop a guest that has moved since. A move
+ * reads the jobs again, but only the next poll renews the alert.
+ */
+function withCurrentJobStep(notice: Notice, { state }: Progress): Notice {
+  if (!isAlert(notice) || kindOf(needKeyOf(notice) ?? '') !== 'jobs') return notice;
+  const coverage = getOwn(state.containers, notice.container ?? '')?.coverage;
+  return coverage?.problem != null && coverage.at > notice.at
+    ? { ...notice, next: coverage.problem }
+    : notice;
 }
 
 /** A program would take `past` for the end of a condition that lasts for another reason, and gets its own all-clear. */

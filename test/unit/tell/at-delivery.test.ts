@@ -115,3 +115,18 @@ for (const [name, polls, expected] of [
     const states = play(RAISED, ...polls).map(({ claims }) => claims?.[0]?.state);
     assert.deepEqual(states, ['present', ...expected]);
   });
+
+for (const [name, change, expected] of [
+  ['a command has read the jobs again', {}, 'add 1000101,1000103'],
+  ['the jobs were last read before it', { at: NOW - 1 }, 'add 1000101'],
+  ['only a poll can end it', { problem: null }, 'add 1000101'],
+] as const)
+  test(`the step for a backup job waits in the queue, and ${name}`, () => {
+    const queued = play({ alert: { key: 'jobs web', text: '', next: 'add 1000101', action: undefined } });
+    const coverage = { vmid: 1000101, at: LATER, problem: 'add 1000101,1000103', ...change };
+    const sent = deliver(queued, { lastRunAt: NOW, containers: { web: { ...emptyGuestState(), coverage } } });
+    assert.deepEqual(
+      sent.map(({ next }) => next),
+      [expected],
+    );
+  });
