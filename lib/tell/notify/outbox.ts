@@ -61,6 +61,7 @@ const Outbox = z.object({
 type Outbox = z.infer<typeof Outbox>;
 
 export interface OutboxStore {
+  readonly dir: string;
   /** False until the first notice is added. */
   exists(): boolean;
   /** All queued messages. Throws FailedError if the file cannot be trusted. */
@@ -110,6 +111,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
   const same = (a: OutboxEntry) => (b: OutboxEntry) => a.target === b.target && a.notice.key === b.notice.key;
 
   return {
+    dir,
     exists: () => file.read() !== null,
     waiting: () => read().waiting,
     holds: () => read().holds ?? {},

@@ -64,6 +64,31 @@ for (const [cause, hosts, begin] of [
     await home.step('run status', 'expect exit 0');
   });
 
+test('an outbox that is repaired during a poll of the service gets its all-clear', async (t) => {
+  await home.step('run pause --for 1h', 'run unpause');
+  const start = home.inbox.length;
+  const repair = damage(shared('outbox.json.gz'));
+  await home.minutes(2);
+  let isRepaired = false;
+  const serve = stage.labs.serve.bind(stage.labs);
+  const slow = t.mock.method(stage.labs, 'serve', async (...call: Parameters<typeof serve>) => {
+    // By then the polls of both nodes have begun.
+    await stage.clock.sleep(100);
+    if (!isRepaired) repair();
+    isRepaired = true;
+    return serve(...call);
+  });
+  await home.tick();
+  slow.mock.restore();
+  assert.ok(isRepaired);
+  await home.minutes(2);
+  await home.step('join');
+  assert.deepEqual(
+    titles(home.inbox.slice(start)).map((title) => title.replace(/ on pve\d$/, '')),
+    ['ProxWarden is failing', 'Resolved: ProxWarden is working again'],
+  );
+});
+
 test('a damaged shared state is alerted by one node, each time, and obeying ends it', async () => {
   const stopped = 'ProxWarden has stopped, no guest is protected';
   const repair = damage(shared('state.json.gz'));
