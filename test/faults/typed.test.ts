@@ -130,6 +130,9 @@ async function typed({ scenario: name, text }: Advice): Promise<string> {
       await carryOut(stage, 'no faults');
     // The originals of an unplugged node run until the operator stops them at its console.
     if (real.includes('unplug its network cable')) await carryOut(stage, 'two copies may run');
+    const [, survivor] = /then run `pvecm expected 1` on (\w+)/.exec(real) ?? [];
+    if (survivor !== undefined)
+      for (const step of [`pvecm expected 1 on ${survivor}`, 'wait 15s']) await carryOut(stage, step);
     // The warnings of the daily check refer to doctor for details.
     const isPrediction = commandsIn(real).includes('proxwarden doctor');
     for (const line of commandsIn(real)) {
