@@ -283,7 +283,7 @@ test("a requested recovery reports the later failure if the service's repetition
     `in 45s: cron ${SERVICE_FLAGS}`,
     'after /POST .nodes.pve[23].lxc vmid=1000107/: always /POST .nodes.pve[23].lxc vmid=1000103/ answers 500',
     NODE_REQUEST,
-    'expect said /web-3 was not moved: another run has not completed/',
+    'expect said /web-3 was not moved: another run has not completed .*: restore of CT 1000103/',
     'expect said /run `proxwarden history web-3`/',
     'expect exit 4',
   );
