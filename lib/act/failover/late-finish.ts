@@ -80,6 +80,8 @@ export async function completeFailover(
     if (record === undefined) return;
     record.owedBackup = { cluster: copy.cluster, vmid: copy.vmid, has: 'none' };
     delete record.unfinished;
+    // Otherwise, after a start by hand, the next start in place would complete the failover again.
+    if (isStartRepeated(record, copy)) record.undone = null;
   });
   return warnings;
 }

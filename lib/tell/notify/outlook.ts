@@ -16,7 +16,16 @@ import type { Notice } from './notices.ts';
 const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'unverified', 'moved', 'failed-back']);
 
 export function withOutlook(notice: Notice, progress: Progress): Notice {
-  return withSkippedGuests(withRecovery(notice, progress), progress);
+  return withSkippedGuests(withRecovery(withoutRefusedFailback(notice, progress), progress), progress);
+}
+
+/** The news of a node's return advises a failback, which is refused for a guest that has failed since its move. */
+function withoutRefusedFailback(notice: Notice, { state, running }: Progress): Notice {
+  const { about, container } = notice;
+  if (about?.kind !== 'node-back' || about.copy === undefined || container === null) return notice;
+  const isFailing = getOwn(state.containers, container)?.verdict?.kind === 'unhealthy';
+  if (!isFailing || expectedArrivals(running, state).has(container)) return notice;
+  return { ...notice, next: undefined, about: { ...about, failbackMs: undefined } };
 }
 
 /** The news of a recovery names the guests that stay on the failed node, because they were stopped before. */
@@ -33,7 +42,7 @@ function withSkippedGuests(notice: Notice, { state: { containers, silent }, gues
   );
   if (names.length === 0) return notice;
   const were = names.length === 1 ? 'was' : 'were';
-  const step = `${listed(names)} ${were} stopped before ${node} failed, and ${were} skipped; ${startElsewhereAdvice(...names)}`;
+  const step = `the failover has skipped ${listed(names)}, which ${were} stopped before ${node} failed; ${startElsewhereAdvice(...names)}`;
   return { ...notice, next: [notice.next ?? [], step].flat().join('; ') };
 }
 

@@ -274,3 +274,47 @@ for (const [what, [minutes, end, command]] of Object.entries(LOSSES))
       `${excess.join()} min too much`,
     );
   });
+
+for (const isUp of [true, false])
+  story(
+    `a node's return advises a failback only if its guest is up (${isUp})`,
+    { nodes: 3 },
+    async (play) => {
+      await play.home.step('kill pve1');
+      await play.minutes(6);
+      await play.owner.followAlert(1);
+      await play.minutes(15);
+      assert.ok(play.isUp);
+      const received = play.listen();
+      if (!isUp) await play.home.step('break web');
+      await play.home.step('revive pve1');
+      await play.minutes(4);
+      assert.ok(received().some(({ text }) => text.includes('Do not start the old CT 101')));
+      assert.equal(advising(received(), /failback/).length, isUp ? 1 : 0);
+    },
+  );
+
+for (const starter of ['poll', 'owner'])
+  story(`a later outage repeats no data loss of a late start (${starter})`, { nodes: 3 }, async (play) => {
+    play.edit(['guests', 'web', 'nodes'], ['pve2']);
+    await play.home.step('each start of 101 fails with masked', 'kill pve1');
+    await play.minutes(6);
+    await play.owner.followAlert(1);
+    await play.home.step('tasks well');
+    if (starter === 'owner') await play.home.step('start 1000101 by hand');
+    await play.minutes(15, () => play.isUp);
+    await play.home.step('wait 30s');
+    await play.run('check-and-failover');
+    assert.ok(play.isUp);
+    await play.home.step('each start of 101 fails with masked', `crash ${play.running?.vmid}`);
+    await play.minutes(6);
+    const received = play.listen();
+    await play.home.step('tasks well');
+    await play.minutes(15, () => play.isUp);
+    await play.minutes(8);
+    assert.ok(play.isUp);
+    assert.deepEqual(
+      received().filter(({ text }) => text.includes('missing')),
+      [],
+    );
+  });
