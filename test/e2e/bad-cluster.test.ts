@@ -113,7 +113,7 @@ describe('the API', { concurrency: 2 }, () => {
       })),
     });
   for (const [line, ending] of [
-    ['failover dns --planned --yes', /\nproxwarden: dns: \S+ cancelled\n {2}→ .*\n$/],
+    ['failover dns --planned --yes', /\nproxwarden: dns: \S+ did not succeed\n {2}→ .*\n$/],
     ['failover dns web --planned --yes', /\nproxwarden: \w+ and \w+ were not moved\n$/],
     ['backup dns', /^(?![^]*(see above|\nproxwarden:))/],
     ['restore dns --vmid 901', /^(?![^]*(see above|\nproxwarden:))/],
@@ -186,6 +186,7 @@ describe('the API', { concurrency: 2 }, () => {
       assertUntouched(stage);
       assert.deepEqual(stage.running(), ['db', 'dns', 'web', 'wiki']);
       // Everything was rolled back, so there is nothing to clean up.
-      if (code === 1) assert.match((await stage.run('status', 'dns')).stdout, /failover dns: cancelled$/m);
+      if (code === 1)
+        assert.match((await stage.run('status', 'dns')).stdout, /failover dns: did not succeed$/m);
     });
 });

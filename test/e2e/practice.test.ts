@@ -44,10 +44,8 @@ test('init completes in the lab without writing to the default locations of a re
   );
   assert.equal(code, 0, screen);
   assert.match(screen, /done: would start in/);
-  assert.match(
-    screen,
-    /0 of 5 guests are ready:\n {2}dns, web and homeassistant: the cluster has no quorum without pve1,/,
-  );
+  assert.match(screen, /5 of 5 guests are ready\./);
+  assert.doesNotMatch(screen, /Action required/);
   assert.match(screen, /The guests are not monitored yet\. This looks like a lab/);
   assert.ok(!existsSync(join(cwd, 'state')) && !existsSync(join(cwd, '.config')));
   const killed = await proxwarden(['lab', 'kill', 'pve1'], { cwd, env: { PROXWARDEN_INVENTORY: inventory } });

@@ -72,9 +72,10 @@ async function offerFixes(
   const unfixed: string[] = [];
   const fixes = new Set<string>();
   // The closing lines report a missing alert target, and the command for the other node of a mutual pair.
-  const problems = diagnosis.findings.filter(
-    ({ id, level }) => level !== 'note' && id !== 'notify-none' && id !== 'instance-silent',
-  );
+  const problems = diagnosis.findings
+    .filter(({ id, level }) => level !== 'note' && id !== 'notify-none' && id !== 'instance-silent')
+    // Two nodes whose owner lowers the votes after a failure are a normal setup.
+    .filter(({ id, level }) => id !== 'quorum-fragile' || level === 'fail');
   for (const group of groupedFindings(problems)) {
     const commands = group.flatMap((finding) => finding.commands);
     const [first] = group;
