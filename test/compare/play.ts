@@ -79,6 +79,8 @@ export class Player {
     if (button === 'an ignored Shutdown') {
       await timed.until(outageAt - 14 * MINUTE_MS);
       await home.step('web ignores shutdowns', 'the owner presses Shutdown on 101');
+      // Nothing changes in the cluster, but only a run can see that the guest keeps serving.
+      timed.typedAt = timed.now;
       await timed.until(outageAt - MINUTE_MS);
       return lab.setShutdown('web', { takesMs: (this.#story.stopSeconds || 3) * 1000 });
     }

@@ -9,7 +9,9 @@ import { asksToAct, commandsOf, isEmptyStep, stepsOf } from './steps.ts';
 
 /** How long a notification that asks for nothing holds. */
 const HOLD_MS = 20 * MINUTE_MS;
-/** A quiet story has a run only every three minutes, and a task is followed by the check of its copy. */
+/** An operation still makes progress while it transfers a new backup, or waits for the checks of a restored copy. */
+const AFTER_TASK_MS = 15 * MINUTE_MS;
+/** A quiet story has a run only every few minutes. */
 const SLACK_MS = 7 * MINUTE_MS;
 const INSTRUCTION = /(?:^|[;.:,] |→ )(?:run `|delete |log in |free \d)/i;
 
@@ -58,7 +60,7 @@ export class Reader {
     const last = home.inbox.findLast(({ at }) => at >= this.#upAt);
     if (last !== undefined && asksToAct(last.sent) && last.at >= obeyedAt) return;
     const from = Math.max(this.#upAt, last?.at ?? 0, obeyedAt, suspendedUntil, noRunsUntil);
-    if (now > Math.max(from + HOLD_MS, namedTime(last), this.#copiedAt) + SLACK_MS)
+    if (now > Math.max(from + HOLD_MS, namedTime(last), this.#copiedAt + AFTER_TASK_MS) + SLACK_MS)
       this.fault('silent', `web is still down after "${last?.title ?? 'no notification'}"`);
   }
 
