@@ -32,6 +32,9 @@ const PRECISION = 0.0001;
 const WRITE_FAILED =
   /(?:mkfs\S*|Cannot write|blk_\w+ \S+ failed|restore failed|extracting).*: Input\/output error/;
 
+/** The restore has ended for good, whatever other reads have failed meanwhile. */
+export class StoppedForSpaceError extends PveError {}
+
 interface Restore {
   readonly api: PveApi;
   readonly cluster: string;
@@ -65,7 +68,7 @@ export async function withFreeSpaceWatch<T>(
     if (error.outcome === 'refused') await Promise.all(watches.map((watch) => watch.checkLog()));
     const watch = watches.find(({ stoppedFor }) => stoppedFor !== null);
     if (watch === undefined) throw error;
-    throw new PveError(`the ${taskName(restore.task)} was stopped because ${watch.stoppedFor}`, {
+    throw new StoppedForSpaceError(`the ${taskName(restore.task)} was stopped because ${watch.stoppedFor}`, {
       outcome: error.outcome,
       hint: `free space on ${watch.place()}`,
       cause: error,

@@ -14,6 +14,7 @@ import { hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import { isInconclusiveRead } from '../../pve/http/failure.ts';
 import { BlockedError, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { recoveryOf } from './extend-confirmation.ts';
+import { StoppedForSpaceError } from './free-space-watch.ts';
 import type { OperationOutcome } from './outcome.ts';
 import {
   deleteConfirmation,
@@ -66,7 +67,7 @@ export async function repeatFailedReads<T>(
       return await work(watch.context);
     } catch (error) {
       rethrowUnlessStepFailed(error, signal);
-      if (error instanceof RequestEndedError) throw error;
+      if (error instanceof RequestEndedError || error instanceof StoppedForSpaceError) throw error;
       const isUnanswered =
         error instanceof NoQuorumError
           ? error.isUnanswered

@@ -318,3 +318,35 @@ for (const starter of ['poll', 'owner'])
       [],
     );
   });
+
+for (const setup of ['mutual', 'cron'] as const)
+  story(
+    `a restore that is stopped for space reports that cause (${setup})`,
+    { setup, nodes: setup === 'mutual' ? 2 : 3, isVm: true, gigabytes: 20, room: 2 },
+    async (play) => {
+      if (setup === 'cron') play.edit(['guests', 'web', 'nodes'], ['pve2']);
+      await play.home.step('kill pve1');
+      await play.minutes(6);
+      await play.home.step('after /POST .nodes.pve2.qemu /: in 30s: fill local-lvm on pve2');
+      const { output } = await play.run('failover --node pve1');
+      assert.match(output, /was not moved: .*was stopped because local-lvm had only/);
+      assert.doesNotMatch(output, /responds slowly|stopped manually/);
+    },
+  );
+
+story(
+  'a pair without a canary is told how to recover a failed node',
+  { setup: 'mutual', isVm: true },
+  async (play) => {
+    const received = play.listen();
+    await play.home.step('kill pve1');
+    await play.minutes(8);
+    assert.deepEqual(
+      received().map(({ title, commands }) => [title, commands]),
+      [['pve1 is unreachable', ['proxwarden failover --node pve1']]],
+    );
+    await play.owner.followAlert(1);
+    await play.minutes(5, () => play.isUp);
+    assert.ok(play.isUp);
+  },
+);

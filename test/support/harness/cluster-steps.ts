@@ -79,8 +79,9 @@ export function readdress({ labs, network }: Stage, node = '', ip = ''): void {
   }
 }
 
-export function room({ lab }: Stage, how = '', storage = '', node = ''): void {
+export function room(stage: Stage, how = '', storage = '', node = ''): void {
   const at = node === '' ? undefined : node;
+  const lab = at === undefined ? stage.lab : stage.labs.of(at);
   if (how === 'fill') lab.fill(storage, at);
   else lab.drain(storage, at);
 }
