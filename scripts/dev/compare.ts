@@ -1,6 +1,6 @@
 /**
  * Plays the same random stories (test/compare/) on a commit and on the working tree, and exits with 1 if one ends worse,
- * or has a fault by itself: its guest stays down, or a notification is missing or false.
+ * or violates an invariant: its guest stays down, or a notification is missing or false.
  *   npm run compare                  against the last release
  *   npm run compare -- OLD [NEW]     against the commit OLD; NEW replaces the working tree
  * RUNS=60 plays fewer stories. SEED=12 plays one, and shows both timelines.
