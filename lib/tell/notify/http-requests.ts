@@ -11,7 +11,7 @@ export interface HttpRequest {
   readonly body: string;
 }
 
-type HttpVia = Exclude<NotifyChannel, { readonly kind: 'email' | 'exec' | 'proxmox' }>;
+export type HttpVia = Exclude<NotifyChannel, { readonly kind: 'email' | 'exec' | 'proxmox' }>;
 
 const NTFY_PRIORITY = { info: 3, warning: 4, urgent: 5 } as const;
 const NTFY_TAG = { info: 'white_check_mark', warning: 'warning', urgent: 'rotating_light' } as const;

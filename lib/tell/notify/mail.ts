@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Readable } from 'node:stream';
+import type { NodemailerError } from 'nodemailer/lib/errors';
 import type { SMTPEnvelope } from 'nodemailer/lib/smtp-connection';
 import type { NotifyChannel } from '../../model/inventory/notify.ts';
 import type { MailRequest } from '../../model/runtime.ts';
@@ -10,10 +11,22 @@ import { certificateOptions, fingerprintMismatch } from '../../system/certificat
 import { addressOptions, lookupWith } from '../../system/lookup.ts';
 import { isLoopback } from '../../util/address.ts';
 import { systemClock, withDeadline } from '../../util/clock.ts';
+import { listed } from '../../util/text.ts';
 import { formatStamp, HOUR_MS } from '../../util/units.ts';
 import type { Message } from './message.ts';
 
 type Email = Extract<NotifyChannel, { readonly kind: 'email' }>;
+
+/** The mail has reached only the `accepted` recipients, which may be none. */
+export class RecipientsRefusedError extends Error {
+  readonly accepted: readonly string[];
+  constructor(refusals: readonly NodemailerError[], accepted: readonly string[]) {
+    super(
+      `the server refused ${listed(refusals.map(({ recipient, response }) => `${recipient} (${response})`))}`,
+    );
+    this.accepted = accepted;
+  }
+}
 
 /** The mail for a message. Pure; `password`: already read, null without a login. */
 export function mailOf(via: Email, message: Message, password: string | null): MailRequest {
@@ -30,8 +43,8 @@ export function mailOf(via: Email, message: Message, password: string | null): M
 }
 
 /**
- * Submits a mail, and rejects with the server's response if it is refused. Never sends a password over an unencrypted
- * connection, or anything to a server whose certificate fails verification.
+ * Submits a mail, and rejects with the server's response if it is refused for any recipient. Never sends a password
+ * over an unencrypted connection, or anything to a server whose certificate fails verification.
  */
 export async function sendMail(request: MailRequest, limitMs: number, signal?: AbortSignal): Promise<void> {
   const { createTransport } = await import('nodemailer');
@@ -86,7 +99,12 @@ async function sendSmtp(
         (then: () => void) =>
         (error?: Error | null): void =>
           error == null ? then() : reject(error);
-      const send = (): void => smtp.send(envelope, message, next(resolve));
+      const send = (): void =>
+        smtp.send(envelope, message, (error, info) => {
+          const refusals = (error ?? info)?.rejectedErrors ?? [];
+          if (refusals.length > 0) reject(new RecipientsRefusedError(refusals, info?.accepted ?? []));
+          else next(resolve)(error);
+        });
       smtp.once('error', reject);
       smtp.once('end', () => reject(new Error('the mail server closed the connection')));
       smtp.connect(

@@ -137,8 +137,10 @@ export function createNotifier({
     await Promise.all(
       members.map(async (target) => {
         const own = due.filter((entry) => entry.target === target.name);
-        for (const entries of groupBy(own, ({ mailedAt }) => mailedAt?.[ownHost()]).values())
-          await send(target, entries, signal);
+        // A mail's retry goes to fewer recipients than a new mail.
+        const batchOf = ({ mailedAt, delivered }: OutboxEntry): string | number | undefined =>
+          target.via.kind === 'email' ? delivered?.join() : mailedAt?.[ownHost()];
+        for (const entries of groupBy(own, batchOf).values()) await send(target, entries, signal);
       }),
     );
   }

@@ -41,7 +41,10 @@ async function initialized(t: TestContext) {
 
 test('a target is added once it accepts a test alert', async (t) => {
   const { context, result } = await initialized(t);
-  const [broken, ntfy] = [await device(t, () => undefined), await device(t, () => ({}))];
+  const [broken, ntfy] = [
+    await device(t, () => undefined),
+    await device(t, () => ({ id: 'a1', event: 'message' })),
+  ];
   const topic = tokenSecret();
   const url = `http://${ntfy.host}/${topic}`;
   const page = 'https://status.example.org/';

@@ -80,7 +80,7 @@ export class SimulatedNtfy {
       this.onReceived(message);
     } else this.#replies.set(topic, [...replies, body]);
     for (const listener of this.#listeners) if (listener.topic === topic && this.isStreaming) listener.wake();
-    return respond('{}');
+    return respond('{"id":"a1b2c3d4e5f6","event":"message"}');
   }
 
   /** The newest button with such a label. */

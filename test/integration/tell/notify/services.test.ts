@@ -54,7 +54,14 @@ interface Heard {
   readonly body: string;
 }
 
-async function web(t: TestContext, status = 200, answer = 'ok'): Promise<{ port: number; heard: Heard[] }> {
+/** Has the fields with which ntfy, Gotify, Telegram, Discord and Slack confirm a message. */
+const RECEIPT = '{"id":25,"event":"message","ok":true}';
+
+async function web(
+  t: TestContext,
+  status = 200,
+  answer = RECEIPT,
+): Promise<{ port: number; heard: Heard[] }> {
   const heard: Heard[] = [];
   const server = createServer((request, response) => {
     let body = '';
@@ -152,7 +159,7 @@ test('the retry of a message repeats no part that has arrived, and loses no even
     void textOf(request).then((body) => {
       const isRefused = (requests += 1) % 2 === 0;
       if (!isRefused) arrived.push(body);
-      return response.writeHead(isRefused ? 429 : 200).end();
+      return response.writeHead(isRefused ? 429 : 200).end(RECEIPT);
     });
   });
   const targets = [target(t, `ntfy: "http://127.0.0.1:${await listen(t, server)}/topic"`)];
@@ -249,6 +256,7 @@ test('exec: passes the message to the program, and reports its failure', async (
 async function mailServer(t: TestContext, tls: 'smtps' | 'starttls' | 'none') {
   const id = await identity();
   const mails: { from: string; to: string[]; text: string; secure: boolean; user: string }[] = [];
+  const refused = new Set<string>();
   let logins = 0;
   const server = new SMTPServer({
     secure: tls === 'smtps',
@@ -261,6 +269,10 @@ async function mailServer(t: TestContext, tls: 'smtps' | 'starttls' | 'none') {
       if (username === 'anna' && given === KEY) done(null, { user: username });
       else done(new Error('Invalid username or password'));
     },
+    onRcptTo: ({ address }, _session, done) =>
+      done(
+        refused.has(address) ? Object.assign(new Error('Relay access denied'), { responseCode: 454 }) : null,
+      ),
     onData(stream, session, done) {
       let text = '';
       stream.setEncoding('utf8');
@@ -283,7 +295,7 @@ async function mailServer(t: TestContext, tls: 'smtps' | 'starttls' | 'none') {
   t.after(() => new Promise<void>((resolve) => server.close(() => resolve())));
   const address = server.server.address();
   assert.ok(address !== null && typeof address === 'object');
-  return { port: address.port, mails, id, logins: () => logins };
+  return { port: address.port, mails, refused, id, logins: () => logins };
 }
 
 const email = (server: string, more = ''): string =>
@@ -299,6 +311,43 @@ test('email: sends without TLS if plaintext is set', async (t) => {
   assert.match(text, /^Auto-Submitted: auto-generated\r$/m);
   assert.match(text, /^X-Priority: 1/m);
   assert.match(text, /disk full <@everyone>/);
+});
+
+test('email: names each recipient that the server refuses, with its reason', async (t) => {
+  const { port, refused } = await mailServer(t, 'none');
+  const to = target(t, email(`smtp://127.0.0.1:${port}`, ', plaintext: true'));
+  refused.add('bob@example.org');
+  await assert.rejects(send(to), {
+    message: 'cannot notify email (email): the server refused bob@example.org (454 Relay access denied)',
+  });
+  refused.add('anna@example.org');
+  await assert.rejects(send(to), { message: /refused anna@example.org \(454 .* and bob@example.org \(454 / });
+});
+
+test('email: a refused recipient gets each message later, and the other one gets none twice', async (t) => {
+  const { port, mails, refused } = await mailServer(t, 'none');
+  const targets = [target(t, email(`smtp://127.0.0.1:${port}`, ', plaintext: true'))];
+  let now = NOW;
+  const clock = { now: () => now, sleep: () => new Promise<void>(() => undefined) };
+  const outbox = openOutbox(tempFolder(t), { clock });
+  const notifier = createNotifier({ targets, outbox, runtime: { ...systemRuntime({}), clock } });
+  const events = ['event-1', 'event-2'];
+  const counts = (recipient: string): number[] =>
+    events.map(
+      (event) => mails.filter(({ to, text }) => to.includes(recipient) && text.includes(event)).length,
+    );
+  refused.add('bob@example.org');
+  for (const event of events) {
+    notifier.add([about(event, { urgency: 'urgent', container: null })]);
+    for (let attempt = 0; attempt < 2; attempt += 1, now += 600_000) await notifier.flush();
+  }
+  assert.equal(outbox.waiting().length, 2);
+  refused.clear();
+  await notifier.flush();
+  assert.deepEqual(
+    [counts('anna@example.org'), counts('bob@example.org'), outbox.waiting()],
+    [[1, 1], [1, 1], []],
+  );
 });
 
 test('email: sends nothing without TLS or with an untrusted certificate', async (t) => {
@@ -369,7 +418,7 @@ test('self-hosted services get notifications only with the certificate that the 
   const heard: string[] = [];
   const server = createHttps(id, (request, response) => {
     heard.push(`${request.method} ${request.url}`);
-    response.end('ok');
+    response.end(RECEIPT);
   });
   const at = `https://127.0.0.1:${await listen(t, server)}`;
   const tls = await known(t, id);
@@ -389,6 +438,32 @@ test('self-hosted services get notifications only with the certificate that the 
     );
   }
   assert.deepEqual(heard, []);
+});
+
+const SIGN_IN_PAGE = '<!doctype html><html><title>Sign in</title></html>';
+
+for (const [setting, receipts] of [
+  // ntfy repeats the message, which has up to 4,000 bytes before JSON escapes them.
+  ['ntfy: env:T', [`{"id":"a1b2c3d4e5f6","event":"message","message":"${'\\u003c'.repeat(40_000)}"}`]],
+  ['gotify: { url: "URL", token: env:K }', ['{"id":25,"appid":5,"message":"text"}']],
+  ['telegram: { url: "URL", token: env:K, chat: 1 }', ['{"ok":true,"result":{"message_id":7}}']],
+  ['discord: env:T', ['', '{"id":"1100000000000000000","type":0}']],
+  ['slack: env:T', ['ok', '{"ok":true}', '{"success":true}']],
+] as const)
+  test(`${setting.split(':')[0]}: a message is delivered only if the service confirms it`, async (t) => {
+    const sendWith = async (status: number, reply: string): Promise<void> => {
+      const url = `http://127.0.0.1:${(await web(t, status, reply)).port}/topic`;
+      await send(target(t, setting.replace('URL', url)), { T: url, K: TOKEN });
+    };
+    for (const receipt of receipts) await sendWith(receipt === '' ? 204 : 200, receipt);
+    for (const reply of [SIGN_IN_PAGE, '{"login":"required"}', ''])
+      await assert.rejects(sendWith(200, reply), { name: 'FailedError', message: /does not confirm/ });
+  });
+
+test('webhook: any response with a success status counts as delivered', async (t) => {
+  const { port, heard } = await web(t, 200, SIGN_IN_PAGE);
+  await send(target(t, `webhook: "http://127.0.0.1:${port}/"`));
+  assert.equal(heard.length, 1);
 });
 
 test('detects a rejection in the body of a 200 response', async (t) => {
