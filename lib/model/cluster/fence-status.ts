@@ -21,11 +21,12 @@ export const FenceStatus = z.object({
 export type FenceStatus = Immutable<z.infer<typeof FenceStatus>>;
 
 /** Why a node's fences are not trusted until a rehearsal (decide/nodes/wrong-plug.ts). */
-export interface FenceSuspicion {
+export const FenceSuspicion = z.object({
   /** When the fence was ordered. */
-  readonly at: number;
+  at: z.number(),
   /** The other nodes (`cluster/node`) that went down with it; empty: that alarm has ended, or there was none. */
-  readonly others: readonly string[];
+  others: z.array(z.string()).readonly(),
   /** A fence reported "off" while the node responded. */
-  readonly hasMisreported: boolean;
-}
+  hasMisreported: z.boolean(),
+});
+export type FenceSuspicion = z.infer<typeof FenceSuspicion>;

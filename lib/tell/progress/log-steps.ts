@@ -4,7 +4,7 @@ import { stripVTControlCharacters } from 'node:util';
 import type { ListrLogLevels, ListrTaskWrapper, SimpleRenderer } from 'listr2';
 import type { Event, Reporter } from '../../model/events.ts';
 import { stepLabel } from '../../model/step-names.ts';
-import { isWarning } from '../../model/step-note.ts';
+import { WARNING_PREFIX } from '../../model/step-note.ts';
 import type { Clock } from '../../util/clock.ts';
 import { redact } from '../../util/redact.ts';
 import { oneLine } from '../../util/text.ts';
@@ -90,7 +90,7 @@ function startStep(title: string, { clock, queue, write }: StepLog): (end: StepE
         const { status, note } = await new Promise<StepEnd>((resolve) => (finish = resolve));
         if (status === 'skipped') return step.skip(note);
         step.title = `${title}${status === 'done' ? `: ${note}` : ''} [${formatDuration(at - startedAt)}]`;
-        if (isWarning({ note }) && logger.options?.icon !== undefined)
+        if (note.startsWith(WARNING_PREFIX) && logger.options?.icon !== undefined)
           logger.options.icon = { ...logger.options.icon, COMPLETED: figures.warning };
         if (status === 'failed') throw new Error(note);
       }
