@@ -4,6 +4,7 @@
  */
 
 import * as z from 'zod';
+import { parseJson } from '../../util/json.ts';
 import type { HttpVia } from './http-requests.ts';
 
 const NO_CONTENT = 204;
@@ -12,7 +13,7 @@ const Ok = z.looseObject({ ok: z.literal(true) });
 
 /** For a response with a success status. */
 export function isReceipt(kind: HttpVia['kind'], status: number, text: string): boolean {
-  const fits = (schema: z.ZodType): boolean => schema.safeParse(jsonIn(text)).success;
+  const fits = (schema: z.ZodType): boolean => schema.safeParse(parseJson(text)).success;
   switch (kind) {
     case 'ntfy':
     case 'gotify':
@@ -27,14 +28,5 @@ export function isReceipt(kind: HttpVia['kind'], status: number, text: string): 
       return text.trim() === 'ok' || fits(Ok.or(z.looseObject({ success: z.literal(true) })));
     case 'webhook':
       return true;
-  }
-}
-
-function jsonIn(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    throw error;
   }
 }
