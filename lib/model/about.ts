@@ -3,7 +3,7 @@
 import * as z from 'zod';
 
 const About = z.object({
-  /** Not the union of names: another release may have stored other kinds. */
+  /** Not the union of names: a stored notice may have a kind that is no longer used. */
   kind: z.string(),
   /** For an all-clear: its alert was urgent. */
   wasUrgent: z.literal(true).optional(),
@@ -45,5 +45,5 @@ const About = z.object({
 });
 export type About = z.infer<typeof About>;
 
-/** Facts that only a later release can read are ignored, and the stored title is shown. */
+/** No decision reads these, so invalid ones are ignored, and the stored title is shown. */
 export const StoredAbout = About.optional().catch(undefined);

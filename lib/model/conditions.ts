@@ -70,7 +70,7 @@ function isKind(words: string): words is ConditionKind {
 
 export const CONDITION_KINDS: readonly ConditionKind[] = Object.keys(RULES).filter(isKind);
 
-/** Splits a stored key. Null: a later release has stored a kind that this one does not know. */
+/** Splits a stored key. Null: its kind is unknown. */
 export function conditionOf(key: string): Condition | null {
   const words = key.split(' ');
   // `maintenance mode` alone is the maintenance of a guest that is named `mode`.

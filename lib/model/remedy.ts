@@ -16,7 +16,7 @@ export const Remedy = z.object({
 });
 export type Remedy = z.infer<typeof Remedy>;
 
-/** No decision reads these, so a kind that only a later release knows must not make the file unreadable. */
+/** No decision reads these, so an unknown kind must not make the file unreadable. */
 export const StoredRemedies = z.array(Remedy).optional().catch(undefined);
 
 export interface Advice {

@@ -51,7 +51,7 @@ export async function recordLateMove(
   await state.update((s) => {
     const record = s.containers[op.container];
     if (record === undefined) return;
-    // The state of an earlier release lacks it.
+    // A stored record may lack it.
     record.unfinished = failover.id;
     // `ack` has ended the cooldown of a copy that had run by then.
     if (hasRunBefore && (record.ackedAt ?? 0) > at) return;

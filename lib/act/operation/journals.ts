@@ -1,6 +1,6 @@
 /**
  * Opens the journals of drills, standbys and rehearsals. They are in separate directories next to the failover
- * journals, so that earlier versions do not find them.
+ * journals.
  */
 
 import { createEstimator, type DurationEstimator } from '../../decide/times/estimates.ts';

@@ -61,7 +61,7 @@ export function updateStartHistory(
   return { took, ...(isClean ? { last: started } : {}), ...(counts ? { first: first ?? started } : {}) };
 }
 
-/** Earlier releases record only `restartedAt`, which precedes the shutdown. */
+/** Without `ownStartAt`, only `restartedAt` is known, which precedes the shutdown. */
 export function isStartedByProxWarden(
   { ownStartAt, restartedAt, current }: StartRecord,
   started: number,

@@ -56,7 +56,7 @@ const VmConfig = z.object({
   cpu: z.string().nullable(),
   /** CD-ROMs that contain an image. A cloud-init drive is regenerated at each start and is not listed. */
   media: z.array(z.object({ key: z.string(), source: z.string() })),
-  /** The VM has a cloud-init drive; undefined: read by a release that did not record this. */
+  /** The VM has a cloud-init drive; absent: unknown. */
   cloudInit: z.boolean().optional(),
   /** The storage of that drive. */
   cloudInitStorage: z.string().optional(),

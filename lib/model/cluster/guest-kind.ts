@@ -1,6 +1,6 @@
 /**
  * The two kinds of guests and their differences, apart from their configs. A vmid is unique in a cluster across both
- * kinds. `lxc` is never stored: a record without `type` is a container, as in all files of earlier versions.
+ * kinds. `lxc` is never stored: a record without `type` is a container.
  */
 
 import type { GuestKind } from './guest-kind-schema.ts';
@@ -80,7 +80,7 @@ export function configPath(node: string, { vmid, type = 'lxc' }: GuestRef): stri
   return `nodes/${node}/${KINDS[type].configs}/${vmid}.conf`;
 }
 
-/** The `type` to store for a guest: nothing for a container, as in all files of earlier versions. */
+/** The `type` to store for a guest: nothing for a container. */
 export function storedKind({ type }: Pick<GuestRef, 'type'>): { readonly type?: 'qemu' } {
   return type === 'qemu' ? { type } : {};
 }

@@ -6,7 +6,7 @@
 import type { GuestView } from './guest-view.ts';
 import type { HaEntry } from './ha.ts';
 
-/** Among the vmids of test copies, which earlier releases leave alone. */
+/** Among the vmids of test copies. */
 export const SENTINEL_VMIDS: readonly number[] = Array.from({ length: 64 }, (_, n) => 999_980_001 + n);
 
 const NAME_PREFIX = 'proxwarden-sentinel-';

@@ -1,6 +1,6 @@
 /**
  * Test copies: restored only to verify that a guest can be recovered. They are not part of any lineage. A dedicated
- * pool, vmid range and notes line distinguish them, and no earlier version mistakes one for a copy of its guest.
+ * pool, vmid range and notes line distinguish them.
  */
 
 import * as z from 'zod';

@@ -111,11 +111,9 @@ const FIELDS = [
 
 /** Writes the line: `proxwarden-lineage: container=dns cluster=home …`. */
 export function formatLineage(line: Lineage): string {
-  // Releases before 0.11.0 ignore `ran`. With `stopped`, they too never conclude that the copy has not run.
-  const written: Lineage = line.ran === undefined ? line : { ...line, stopped: 'by-hand' };
   return formatNotesLine(
     PREFIX,
-    FIELDS.map((field) => [field, written[field]]),
+    FIELDS.map((field) => [field, line[field]]),
   );
 }
 
@@ -123,6 +121,7 @@ export function formatLineage(line: Lineage): string {
 export function parseLineage(description: string): Lineage | null {
   const values = parseNotesLine(description, PREFIX);
   if (values === null) return null;
+  // 0.11.0 wrote `stopped` beside each `ran`.
   if (values.has('ran')) values.delete('stopped');
   const parsed = Lineage.safeParse({
     ...Object.fromEntries(values),

@@ -18,7 +18,7 @@ export interface PendingCopy {
   readonly turn: boolean;
   /** `cluster/storage` that the backup is on. */
   readonly backups: string | null;
-  /** Null: a restore for inspection, or a journal of an earlier version. */
+  /** Null: a restore for inspection, or unknown. */
   readonly takes: ResourceDemand | null;
 }
 

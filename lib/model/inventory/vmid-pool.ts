@@ -12,7 +12,7 @@ export const POOL_STEP = 1_000_000;
 const REMOTE_STEP_INTERVAL = 10;
 const LAST_STEP = 998;
 const DERIVED_VMID_COUNT = LAST_STEP - Math.floor(LAST_STEP / REMOTE_STEP_INTERVAL);
-/** A resolved entry has this many vmids. Earlier versions, which read our journals, know only those. */
+/** A resolved entry has this many vmids. */
 const STORED_VMID_COUNT = 9;
 
 type Owner = Pick<ProtectedGuest, 'vmid' | 'failover'>;

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 
-/** Earlier releases drop the optional fields, which only ends the extension (decide/proof/extension.ts). */
+/** The optional fields serve its extension (decide/proof/extension.ts). */
 export const Confirmation = z.object({
   at: z.number(),
   by: z.string(),

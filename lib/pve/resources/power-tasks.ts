@@ -15,7 +15,7 @@ import { TasksReply } from '../replies/schemas.ts';
 const NODE_TASKS_MAX = 10;
 /** A `startall` that has ended longer ago is not worth another read. */
 const RECENT_MS = HOUR_MS;
-/** Hibernation counts as a stop. The last observation is stored, and older versions can't read these task types. */
+/** Hibernation counts as a stop, and its end as a start. */
 const PLAIN: Readonly<Record<string, string>> = { qmsuspend: 'qmstop', qmresume: 'qmstart' };
 
 type Methods = Pick<PveApi, 'powerTasks' | 'nodePowerTasks'>;

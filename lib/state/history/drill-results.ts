@@ -1,7 +1,4 @@
-/**
- * drilled.json: the results of each guest's latest drills. It is a separate file because earlier versions, which may
- * share the state, don't touch it.
- */
+/** drilled.json: the results of each guest's latest drills. */
 
 import { join } from 'node:path';
 import * as z from 'zod';

@@ -46,7 +46,7 @@ const StandbysFile = z.object({
   standbys: z.array(StoredStandby),
   /** By guest: the newest backup, while its refresh is outstanding. */
   newest: z.record(z.string(), z.object({ volid: z.string(), at: z.number() })).optional(),
-  /** By guest. An earlier version drops this, which restarts the day's count. */
+  /** By guest. */
   writes: z.record(z.string(), StandbyWrites).optional(),
 });
 type StandbysFile = z.infer<typeof StandbysFile>;

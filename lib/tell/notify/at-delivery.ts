@@ -118,7 +118,7 @@ function isOvertakenByReturn(
   );
 }
 
-/** The key in `needs` of an alert or its all-clear. Their own keys are `KEY [over] TIME [newer]`. */
+/** The key in `needs` of an alert or its all-clear. Their own keys are `KEY [over] TIME`; 0.11.0 has queued some with `newer`. */
 export function needKeyOf({ topic, key, at }: Notice): string | undefined {
   const [, condition, time] = /^(.+?)(?: over)? ([\d.]+)(?: newer)?$/.exec(key) ?? [];
   return topic === 'needs-person' && Number(time) === at ? condition : undefined;

@@ -11,7 +11,6 @@ export function claimsOf(
   { key, parts = [], about }: { readonly key: string } & Pick<Need, 'parts' | 'about'>,
   state: Claim['state'],
 ): Claim[] {
-  // A later release has stored a key that is unknown here.
   const { kind, item = key, name = '' } = conditionOf(key) ?? {};
   const subject = kind === 'space' ? name.slice(name.lastIndexOf(' ') + 1) : name;
   const own = { condition: item, subject: subject === '' ? null : subject, state };

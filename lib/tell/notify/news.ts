@@ -35,7 +35,7 @@ export function newsOfStep(
 ): Pick<Alert, 'pendingStep'> & { readonly parts: string[] } {
   const [parts, sent] = [partsOfStep(next, record), sentOf(need)];
   const asked = (sent?.parts ?? []).filter(isStepPart);
-  // An earlier release, or the alert about a leftover, may have given this step in this outage, without its parts.
+  // A stored alert, or the one about a leftover, may have given this step in this outage, without its parts.
   const isOfOutage =
     sent !== undefined && sent.at >= Math.max(record?.firstFailureAt ?? Infinity, record?.ackedAt ?? 0);
   const given = isOfOutage && asked.length === 0 ? partsOfStep(need?.next, record) : [];

@@ -74,7 +74,7 @@ function afterExpiry(
   { readAt, lastHealthyAt }: GuestState,
   { state: { recentRuns, lastRunAt }, operations, quickPollsMs = 0, now }: Stored,
 ): StatusRow | null {
-  // Earlier releases do not record when each guest was polled.
+  // Without `readAt`, it is unknown when the guest was polled.
   const seenAt = Math.max(readAt ?? lastRunAt ?? 0, lastHealthyAt ?? 0);
   const lifetimeMs = countLifetimeMs(guest, recentRuns) + quickPollsMs;
   // While runs take place, a guest need not be polled more often than its rarest check.

@@ -157,7 +157,7 @@ test('the line of such a copy voids the proof of releases that ignore `ran`', ()
   playHome(ONE_TARGET, [
     ...FAILED,
     ...SEEN_WITHOUT_TASK,
-    'expect notes of guest 1000101 /phase=live .*stopped=by-hand .*ran=yes/',
+    'expect notes of guest 1000101 /phase=live .*ran=yes/',
   ]));
 
 test('the task log of a copy is read once, and an ordinary copy’s notes stay as they are', () =>

@@ -79,7 +79,7 @@ async function powerOn(context: ActContext, { place: key, acceptedAt }: PhoneReq
   const place = parseNodeKey(key);
   for (let tries = 1; ; tries += 1) {
     await waitingFor(`${place.node} to be powered on again`, runtime.clock.sleep(OFF_MS, signal));
-    // A host of an earlier version takes the "off" for a proof. The node would start the originals of what it has moved.
+    // A host with its own state takes the "off" for a proof. The node would start the originals of what it has moved.
     const moved = operations
       .recent()
       .operations.find(
