@@ -40,7 +40,7 @@ export async function removeRedundantCopies(
     const isOldEnough = current.epoch > 0 && now - current.since >= cleanupMs;
     return (
       isOldEnough &&
-      now - (clearedAt ?? 0) >= DAY_MS &&
+      Math.abs(now - (clearedAt ?? 0)) >= DAY_MS &&
       record.verdict?.kind === 'healthy' &&
       !held(name) &&
       copiesOf(guest, observation, record).superseded.some((old) =>
@@ -87,6 +87,11 @@ async function remindOfOldCopies(
   // The operator has just been advised to fail back, which replaces the original.
   if (remaining.some(({ old }) => now - (returned?.[nodeKey(old)]?.at ?? -Infinity) < DAY_MS)) return;
   if (remaining.length === 0 || gates.some((g) => !g.ok) || now - remindedAt < REMINDER_INTERVAL_MS) return;
+  // What could not be searched is probably not unique, so it is reported only once after a move.
+  const isOnlyUnverified = remaining.every(
+    ({ contents }) => contents?.unique.every((data) => data.isUnverified) === true,
+  );
+  if (isOnlyUnverified && remindedAt > (containers[name]?.current?.since ?? 0)) return;
   await state.update((s) => {
     const record = s.containers[name];
     if (record !== undefined) record.keptToldAt = now;

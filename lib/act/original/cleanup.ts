@@ -19,6 +19,7 @@ import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
+import { readClockOffsets } from '../../observe/backups/backups.ts';
 import { BlockedError, InputError } from '../../util/errors.ts';
 import { releaseKeptArchive, type KeptArchive } from '../backup/kept-archives.ts';
 import { removeCopy } from '../copy/remove.ts';
@@ -60,13 +61,27 @@ export async function observeForCleanup(context: ActContext, guest: ProtectedGue
       ? { chosen: null, rejected: [], tooOld: null, doubt: null }
       : chooseBackup(observation.backups, { guest, current, macs, now, ownOnly: true });
   const replicationJobs = new Map<string, ReplicationJob[]>();
-  for (const cluster of new Set(copies.superseded.map((old) => old.cluster))) {
+  const clockOffsets: number[] = [];
+  for (const cluster of new Set([guest, ...copies.superseded].map((each) => each.cluster))) {
     const view = observation.clusters[cluster];
     const api = context.apis.get(cluster);
-    if (api !== undefined && view?.quorate === true && !view.standalone)
+    if (api === undefined || view?.quorate !== true) continue;
+    clockOffsets.push(...(await readClockOffsets({ api, view, signal: context.signal })));
+    if (!view.standalone && copies.superseded.some((old) => old.cluster === cluster))
       replicationJobs.set(cluster, await api.inspect.replicationJobs({ signal: context.signal }));
   }
-  return { guest, copies, verdict, observation, inventory, state, backup, now, replicationJobs };
+  return {
+    guest,
+    copies,
+    verdict,
+    observation,
+    inventory,
+    state,
+    backup,
+    now,
+    clockOffsets,
+    replicationJobs,
+  };
 }
 
 /** The plan, in which a copy also stays if it has unique data whose loss is not accepted. `only`: the copies to plan. */

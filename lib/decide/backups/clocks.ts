@@ -4,7 +4,7 @@
  */
 
 import type { BackupView } from '../../model/cluster/storage.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, HOUR_MS } from '../../util/units.ts';
 
 /** A smaller offset may be just a slow response, and is irrelevant for a backup's age. */
 const SIGNIFICANT_OFFSET_MS = 300_000;
@@ -34,6 +34,11 @@ export function clusterClock(
   const agreeing = sorted.filter((skew) => Math.abs(skew - aheadMs) <= AGREE_MS);
   const isYounger = made.some((at) => at > now + aheadMs + AGREE_MS);
   return { aheadMs, isSure: agreeing.length >= 2 && agreeing.length * 2 > sorted.length && !isYounger };
+}
+
+/** Whether a node's clock is so far from this host's that nothing may be deleted for its age. */
+export function contradictsHost(aheadMs: number): boolean {
+  return Math.abs(aheadMs) >= HOUR_MS;
 }
 
 /** When the backup was created, by this host's clock. */

@@ -22,6 +22,7 @@ import { DAY_MS, formatDuration, formatSpan, formatUntil } from '../../util/unit
 import { hasReserve, nextArchiveRefusal } from '../backups/archive-space.ts';
 import type { BackupChoice } from '../backups/choose.ts';
 import { chooseBackup, summarizeRejections } from '../backups/choose.ts';
+import { contradictsHost } from '../backups/clocks.ts';
 import { backupSpaceProblem, unlistedBackupsText } from '../backups/fresh-backup.ts';
 import { knownMacs } from '../backups/identity.ts';
 import { replicationObstacle } from '../backups/replicas.ts';
@@ -47,6 +48,8 @@ export interface CleanupInput extends LeftoverInput {
   readonly verdict: Verdict;
   /** The backups of the current copy, read now. */
   readonly backup: BackupChoice;
+  /** How far the clocks of the nodes that have responded are ahead of this host's, ms. */
+  readonly clockOffsets: readonly number[];
   /** The replication jobs of each cluster that has an old copy. */
   readonly replicationJobs?: ReadonlyMap<string, readonly ReplicationJob[]> | undefined;
   /** How long the current copy must have been in service; undefined: seven days. */
@@ -124,26 +127,19 @@ export function removableEntries({ gates, entries }: CleanupPlan): readonly Clea
 }
 
 function cleanupGates(input: CleanupInput): Gate[] {
-  const { guest, copies, verdict, observation, now, afterMs = CLEANUP_AFTER_MS } = input;
+  const { guest, copies, verdict, observation } = input;
   const { name } = guest;
   const { current, pending, problems } = copies;
   if (current === null || current.epoch === 0)
     return [fail('current', `${name} has not been failed over`, 'there is nothing to clean up')];
   const itsName = copyName(current);
   const obstacles = [...problems, ...pending.map((p) => `${copyName(p)} is an unfinished copy`)];
-  const age = Math.max(now - current.since, 0);
   const readable = detailOfCopy(observation, current) !== undefined;
   return [
     obstacles.length === 0
       ? pass('lineage', `${itsName} is the current copy; the inventory and the notes of all copies agree`)
       : fail('lineage', obstacles.join('; '), 'correct the inventory, or the notes of that copy'),
-    age >= afterMs
-      ? pass('age', `${itsName} has been the current copy for ${formatSpan(age)}`)
-      : fail(
-          'age',
-          `${itsName} has been the current copy for ${formatSpan(age)}; older copies are kept for ${formatDuration(afterMs)}`,
-          `wait for ${formatUntil(current.since + afterMs, now)}, or run \`proxwarden cleanup ${name} --now\``,
-        ),
+    ageGate(input, current),
     verdict.kind === 'healthy' && readable
       ? pass('service', verdict.reason)
       : fail(
@@ -153,6 +149,33 @@ function cleanupGates(input: CleanupInput): Gate[] {
         ),
     backupGate(input, current),
   ];
+}
+
+function ageGate(
+  { guest, now, clockOffsets, afterMs = CLEANUP_AFTER_MS }: CleanupInput,
+  current: Copy,
+): Gate {
+  const age = Math.max(now - current.since, 0);
+  const text = `${copyName(current)} has been the current copy for ${formatSpan(age)}`;
+  const skip = `or run \`proxwarden cleanup ${guest.name} --now\``;
+  if (age < afterMs)
+    return fail(
+      'age',
+      `${text}; older copies are kept for ${formatDuration(afterMs)}`,
+      `wait for ${formatUntil(current.since + afterMs, now)}, ${skip}`,
+    );
+  if (afterMs === 0) return pass('age', text);
+  const unknown = `the age of ${copyName(current)} is unknown`;
+  if (clockOffsets.length === 0)
+    return fail('age', `${unknown}, because no node reports its time`, `try again, ${skip}`);
+  const offset = clockOffsets.find(contradictsHost);
+  return offset === undefined
+    ? pass('age', text)
+    : fail(
+        'age',
+        `${unknown}, because the clock of the ProxWarden host is ${formatSpan(Math.abs(offset))} ${offset > 0 ? 'behind' : 'ahead of'} a node's`,
+        `correct the wrong clock, ${skip}`,
+      );
 }
 
 /**

@@ -22,6 +22,8 @@ export interface UniqueData extends Loss {
   readonly isArchivable: boolean;
   /** It is the data loss that the failover has reported. */
   readonly isFailoverLoss?: true;
+  /** It may not exist. That stops an automatic deletion, but an operator's command only names it. */
+  readonly isUnverified?: true;
 }
 
 type Contents = Pick<GuestDetail, 'config' | 'description'>;

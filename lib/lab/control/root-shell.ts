@@ -104,6 +104,7 @@ function orderOf(kind: string, args: readonly string[]): ShellCommand | null {
     case 'stop-orphan':
     case 'leave-pool':
     case 'list-ports':
+    case 'find-pxarexclude':
     case 'forget-vm':
       return { kind, vmid };
     case 'lower-votes':

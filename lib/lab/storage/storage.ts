@@ -22,6 +22,8 @@ export interface DiskContent {
   readonly usedMiB: number;
   /** The world has not said how full the disk is. Its whole size is backed up, but it is not reported as full. */
   readonly isUseAssumed?: boolean | undefined;
+  /** The path of a `.pxarexclude` file. The files that it excludes are not simulated. */
+  readonly pxarexclude?: string | undefined;
   /** Bytes per second that the guest always writes, as a recorder does. */
   readonly writeRate?: number;
   /** Only for VMs. */

@@ -266,8 +266,16 @@ export function archiveOf(
   };
 }
 
-function contentOf({ identity, services, firstIp, usedMiB, isUseAssumed, system }: DiskContent): DiskContent {
-  return { identity, services, firstIp, usedMiB, isUseAssumed, system };
+function contentOf({
+  identity,
+  services,
+  firstIp,
+  usedMiB,
+  isUseAssumed,
+  pxarexclude,
+  system,
+}: DiskContent): DiskContent {
+  return { identity, services, firstIp, usedMiB, isUseAssumed, pxarexclude, system };
 }
 
 function notesOf(template: string | undefined, values: Readonly<Record<string, string>>): string {

@@ -95,15 +95,18 @@ export function updateDay(dir: string, at: number, change: (day: Day) => void): 
   file.write(day);
 }
 
-/** Removes expired days and stale temp files. Called in the first run of a day. */
+/**
+ * Removes surplus days and stale temp files, in the first run of a day. The days are counted, because a clock that is far
+ * ahead would make all of them look expired.
+ */
 function pruneDays(dir: string, now: number): void {
   const folder = join(dir, 'days');
   try {
     createSubdirectory(folder, 0o700);
     giveToOwner(folder);
-    const oldest = firstOf(RETENTION_DAYS, now);
-    for (const [name, date] of filesIn(folder))
-      if (date < oldest) rmSync(join(folder, name), { force: true });
+    const past = filesIn(folder).flatMap(([name, date]) => (date < dateOf(now) ? name : []));
+    for (const name of past.toSorted().slice(0, 1 - RETENTION_DAYS))
+      rmSync(join(folder, name), { force: true });
   } catch (error) {
     throw fileFailure(folder, `clean up ${folder}`, error);
   }

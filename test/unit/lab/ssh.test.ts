@@ -68,6 +68,7 @@ const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, {
     remove: ['dev0', 'mp0'],
     add: [],
   },
+  'find-pxarexclude': { kind: 'find-pxarexclude', vmid: 101 },
   'list-onboot': { kind: 'list-onboot' },
   'list-volumes': { kind: 'list-volumes', vmid: 101, storages: ['local', 'tank'] },
   'ask-boot': { kind: 'ask-boot' },

@@ -21,5 +21,7 @@ test('the backup is kept until the service has been healthy for a day and has a 
   assert.ok(isRecoveredAndBackedUp({ mendedAt: NOW - 24 * HOUR }, next, NOW));
   assert.ok(!isRecoveredAndBackedUp({ mendedAt: NOW - 23 * HOUR }, next, NOW));
   assert.ok(!isRecoveredAndBackedUp({}, next, NOW));
+  const clock = { aheadMs: -48 * HOUR, isSure: true };
+  assert.ok(!isRecoveredAndBackedUp({ mendedAt: NOW }, { ...next, clock }, NOW + 48 * HOUR));
   assert.ok(!isRecoveredAndBackedUp({ mendedAt: NOW - 24 * HOUR }, backupOf({ minutes: 25 * 60 }), NOW));
 });

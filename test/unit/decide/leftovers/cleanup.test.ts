@@ -62,6 +62,7 @@ function inputOf(change: Change = {}): CleanupInput {
     inventory: w.inventory,
     state: w.state,
     backup: chooseBackup(w.observation.backups, { guest, current, macs, now: NOW }),
+    clockOffsets: [0],
     now: NOW,
   };
 }
