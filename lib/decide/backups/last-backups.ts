@@ -17,7 +17,10 @@ export function changedLastBackups(
   backups: readonly BackupView[],
   readAt: number,
 ): NonNullable<State['lastBackups']> {
-  const usable = backups.filter(({ unfinished, notes }) => unfinished === null && !isKeptArchive(notes));
+  const usable = backups.filter(
+    ({ unfinished, verification, notes }) =>
+      unfinished === null && verification !== 'failed' && !isKeptArchive(notes),
+  );
   return Object.fromEntries(
     Object.entries(containers).flatMap(([name, { current }]) => {
       if (current === null || clusters[current.cluster]?.nodes.length !== 2) return [];

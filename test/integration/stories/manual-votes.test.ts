@@ -41,6 +41,28 @@ for (const [how, title] of [
     );
   });
 
+story(
+  'the alert states the age of the newest backup, which the remaining node lists without quorum',
+  {},
+  async (play) => {
+    await play.home.step('back up 101 on nas');
+    const newestAt = Math.max(...play.stage.lab.storages.archives.map(({ at }) => at));
+    await play.home.step('kill pve1');
+    await play.minutes(3);
+    assert.equal(play.stage.state().needs['sight']?.about?.backupAt, newestAt);
+  },
+);
+
+story('a backup storage that hangs does not delay that alert', {}, async (play) => {
+  const received = play.listen();
+  await play.home.step('kill pve1', 'mount of nas hangs on pve2');
+  await play.minutes(3);
+  assert.deepEqual(
+    received().map(({ commands }) => commands),
+    [COMMANDS],
+  );
+});
+
 story('a node that has booted alone is not told to lower the votes', {}, async (play) => {
   const received = play.listen();
   await play.home.step('kill pve1', 'kill pve2');
