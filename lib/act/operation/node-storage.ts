@@ -57,7 +57,8 @@ export async function readThinPool(
   const onNode = storages.filter((each) => each.node === node);
   const sizeOf = (id: string): unknown => onNode.find((each) => each.storage === id)?.total;
   const isOnSystemDisk = storage === SYSTEM_STORAGE || sizeOf(storage) === (sizeOf(SYSTEM_STORAGE) ?? NaN);
-  if (isOnSystemDisk || !onNode.some(({ type }) => type === 'lvmthin')) return null;
+  const isServer = onNode.some((each) => each.storage === storage && each.shared);
+  if (isOnSystemDisk || isServer || !onNode.some(({ type }) => type === 'lvmthin')) return null;
   return parseThinPool(
     await runOn(context, node, { kind: 'read-thin-pool', directory: await directoryOf(context, storage) }),
   );

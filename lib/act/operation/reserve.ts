@@ -29,6 +29,13 @@ interface BackupPlace extends NodeStorage {
   readonly vmid: number;
 }
 
+interface BackupKind {
+  readonly writer: Writer;
+  readonly hasTemporaryFiles: boolean | undefined;
+  /** Nobody has asked for it, and its storage, such as a backup server, runs on the guest's node. */
+  readonly isRoutineOnOwnNode: boolean;
+}
+
 export type Space = NonNullable<TaskRecord['space']>;
 
 /** Returns the space that is and must stay free. Throws NoSpaceError, FailedError if the storage is not active, and PveError. */
@@ -55,15 +62,43 @@ export async function assertArchiveFits(
 export async function readBackupSpace(
   context: OperationContext,
   place: BackupPlace,
-  { writer, hasTemporaryFiles }: { readonly writer: Writer; readonly hasTemporaryFiles: boolean | undefined },
+  { writer, hasTemporaryFiles, isRoutineOnOwnNode }: BackupKind,
 ): Promise<TaskRecord['space']> {
   const { guest, signal } = context;
   const { cluster, storage } = place;
-  if (guest.backup.copy === undefined && storage !== SYSTEM_STORAGE) return undefined;
-  const { storages } = await (await quorateApi(context, cluster)).resources({ signal });
-  if (!hasReserve(guest, { cluster, storages }, place)) return undefined;
-  const space = { ...(await readSpace(context, place, storages, writer)), hasTemporaryFiles };
-  if (space.free > space.floor) return space;
+  if (guest.backup.copy === undefined && storage !== SYSTEM_STORAGE && !isRoutineOnOwnNode) return undefined;
+  const { storages, guests } = await (await quorateApi(context, cluster)).resources({ signal });
+  if (!isRoutineOnOwnNode && !hasReserve(guest, { cluster, storages }, place)) return undefined;
+  const find = (id: string): StorageView | undefined =>
+    storages.find((each) => each.storage === id && each.node === place.node);
+  // For a backup server, vzdump writes the temporary files to /var/tmp.
+  const isServer = find(storage)?.type === 'pbs';
+  if (isServer && hasTemporaryFiles === true && find(SYSTEM_STORAGE) !== undefined) {
+    const system = { ...place, storage: SYSTEM_STORAGE };
+    const bytes = guests.find(({ vmid }) => vmid === place.vmid)?.diskUsed ?? 0;
+    await assertSpare(
+      context,
+      system,
+      { ...(await readSpace(context, system, storages, writer)), hasTemporaryFiles },
+      bytes,
+    );
+  }
+  const space = await readSpace(context, place, storages, writer);
+  return assertSpare(
+    context,
+    place,
+    { ...space, hasTemporaryFiles: isServer ? undefined : hasTemporaryFiles },
+    0,
+  );
+}
+
+async function assertSpare(
+  context: OperationContext,
+  place: BackupPlace,
+  space: Space,
+  bytes: number,
+): Promise<Space> {
+  if (space.free - bytes > space.floor) return space;
   const { text, next } = await refuseBackup(context, place, space);
   throw new NoSpaceError(text, { hint: next });
 }

@@ -1,6 +1,6 @@
 /** Stops a routine backup that hangs, since it blocks all others on its node, and records why one has failed. */
 
-import { failedNight, isNightly, QUIET_FAILURES } from '../../decide/backups/nightly.ts';
+import { failedNight, getsNightlyBackups, QUIET_FAILURES } from '../../decide/backups/nightly.ts';
 import { dataOf, type TaskRecord } from '../../model/operation.ts';
 import type { UnsavedRecord } from '../../model/state/nightly.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -92,7 +92,7 @@ export async function recordNightlyFailure(
   { state, guest, runtime }: GuestContext,
   error: unknown,
 ): Promise<void> {
-  if (!isNightly(guest)) return;
+  if (!getsNightlyBackups(guest, state.read().containers[guest.name])) return;
   await state.update(({ containers }) => {
     const record = containers[guest.name];
     if (record?.nightly === undefined) return;

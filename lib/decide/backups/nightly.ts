@@ -1,14 +1,19 @@
-/** With `backup.copy.nightly`, ProxWarden backs up a guest each night unless a job does. This decides when. Pure. */
+/**
+ * With `backup.copy.nightly`, and while the other node of a pair is down, ProxWarden backs up a guest each night unless a
+ * job does. This decides when. Pure.
+ */
 
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { BackupJob } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
+import { hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { NightlyRecord, UnsavedRecord } from '../../model/state/nightly.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, WEEK_MS } from '../../util/units.ts';
+import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { floorOf, poolFloorOf } from './archive-space.ts';
 import { jobsCovering, writesToBackupStorage } from './job-coverage.ts';
 import { jobIntervalMs } from './job-interval.ts';
@@ -31,6 +36,29 @@ const KEEPER_LOST_MS = 30 * MINUTE_MS;
 
 export function isNightly({ mode, backup: { copy } }: ProtectedGuest): boolean {
   return mode === 'protect' && copy?.nightly === true && copy.keep > 0;
+}
+
+/** Whether ProxWarden makes the guest's nightly backups now, for either reason. */
+export function getsNightlyBackups(guest: ProtectedGuest, record: GuestState | undefined): boolean {
+  return isNightly(guest) || (guest.backup.copy === undefined && record?.nightly !== undefined);
+}
+
+/** Whether the guest runs on a stand-alone node whose partner is down, and with it probably the storage of its job. */
+export function hasLostPartner(
+  guest: ProtectedGuest,
+  { clusters, at }: Pick<Observation, 'clusters' | 'at'>,
+  { containers, lastSeenOnline }: Pick<State, 'containers' | 'lastSeenOnline'>,
+): boolean {
+  const own = containers[guest.name]?.current?.cluster;
+  if (guest.mode !== 'protect' || guest.backup.copy !== undefined || !hasSeveralStorages(guest)) return false;
+  return clustersOf(guest, undefined).some(
+    (cluster) =>
+      cluster !== own &&
+      clusters[cluster]?.via === null &&
+      Object.entries(lastSeenOnline).every(
+        ([key, seenAt]) => !key.startsWith(`${cluster}/`) || at - seenAt >= KEEPER_LOST_MS,
+      ),
+  );
 }
 
 /** The jobs that make nightly backups unnecessary: they run often enough, and their backups reach another node. */
@@ -147,7 +175,8 @@ export function nightlyStep(
     return { record: { ...before, dueAt: Math.min(now + SKIP_MS, until) }, starts: false, hasFailed: false };
   const { startedAt = -Infinity } = before;
   const failures = newestAt >= startedAt - MINUTE_MS ? 0 : before.attempts;
-  const isTooLate = backup.mode === 'stop' && now - since > NIGHT_MS;
+  // Only `backup.copy.nightly` is a consent to stopping the guest.
+  const isTooLate = backup.mode === 'stop' && (backup.copy === undefined || now - since > NIGHT_MS);
   const starts = !isTooLate && (failures < QUICK_ATTEMPTS || startedAt < since);
   const dueAt = Math.min(now + RETRY_MS, until);
   return {

@@ -1,6 +1,7 @@
 /** Finds out whether a guest needs a nightly backup, without reading any archive's config. Read-only. */
 
 import { protectingJobs } from '../../../decide/backups/nightly.ts';
+import { isHostDown } from '../../../decide/backups/storages.ts';
 import { apiResponds } from '../../../model/cluster/node-online.ts';
 import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Copy } from '../../../model/decision.ts';
@@ -28,13 +29,16 @@ export async function readNewestBackupTime(
   // Unread jobs or archives cause one backup too many, which is better than none.
   const jobs = (await orUnknown(api.inspect.backupJobs({ signal }), signal)) ?? [];
   const working = jobs.filter(({ storage }) =>
-    view.storages.some((each) => each.storage === storage && each.node === current.node),
+    view.storages.some(
+      (each) => each.storage === storage && each.node === current.node && !isHostDown(each, clusters),
+    ),
   );
   if (protectingJobs(guest, current, working, view).length > 0) return Infinity;
   const lists = await Promise.all(
     backupStoragesIn(withJobStorage(guest), cluster).map(async (id) => {
       const active = view.storages.filter(
-        ({ storage, node, active: isActive }) => storage === id && isActive && apiResponds(view, node),
+        (each) =>
+          each.storage === id && each.active && apiResponds(view, each.node) && !isHostDown(each, clusters),
       );
       const at = active.find(({ node }) => node === current.node) ?? active[0];
       return at === undefined
