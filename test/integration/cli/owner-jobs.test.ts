@@ -129,7 +129,8 @@ test('a job on local that includes a standby alerts, and its command ends those 
   });
   const { stage, steps, nights, inbox } = home;
   const ofStandbys = (): number => stage.lab.storages.archives.filter(({ vmid }) => vmid !== 101).length;
-  await home.init([[/Disable the job/, 'no']]);
+  const { text } = await home.init([[/Disable the job/, 'no']]);
+  assert.match(text.replaceAll(/\s+/g, ' '), /local gets no new ones, so an off-site copy .*Disable the job/);
   setInInventory(stage, 'web', 'standby', { node: 'pve2' });
   await nights(2, 3);
   const before = ofStandbys();

@@ -48,7 +48,7 @@ function isAgreed(
     ? ''
     : ' A new guest would get no backups until you add it with `proxwarden init`.';
   context.log(
-    `${hazard} ProxWarden can make those backups itself, but keeps only the last ${counted(keep, 'night')}, whereas the job ${history}. The existing archives stay.${future}`,
+    `${hazard} ProxWarden can make those backups itself, but keeps only the last ${counted(keep, 'night')}, whereas the job ${history}. The existing archives stay, but ${survey.from} gets no new ones, so an off-site copy of its directory would grow old.${future}`,
   );
   return askOrDecline(context, `Disable the job ${job.id}?`, false);
 }
