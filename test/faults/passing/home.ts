@@ -17,6 +17,7 @@ function readmeInventory(): string {
   return readmeSetup()
     .inventory.replace(/token: .*\n.*tls: .*/, 'token: env:PROXWARDEN_TOKEN')
     .replace('restoreStorage: local-lvm', 'restoreStorage: pool')
+    .replace(/^notify:.*\n/m, '')
     .replace('dns:', 'web:')
     .replace('10.0.0.53:53', '10.0.0.101:80');
 }

@@ -10,7 +10,7 @@ import { inProcess, openInside } from '../../support/e2e/in-process.ts';
 import { told, type Ends } from '../../support/e2e/stage.ts';
 import { git, write } from '../sync/repository.ts';
 
-/** The README's inventory, in a git repository. The lab has a third node, and no storage local-lvm. */
+/** The README's inventory without its target, in a git repository. The lab has a third node, and no storage local-lvm. */
 async function homelab(t: Ends) {
   const stage = await openInside(t, { speed: 20 });
   const endpoints = readFileSync(join(stage.dir, 'home.yaml'), 'utf8').match(/https:\/\/127\S+/g) ?? [];
@@ -23,6 +23,7 @@ async function homelab(t: Ends) {
     'inventory/home.yaml': yaml
       .replace(/\[https.*\]/, `[${endpoints.slice(0, 2).join(', ')}]`)
       .replace('10.0.0.53:53', `127.0.0.1:${examplePorts(stage.portBase).dns}`)
+      .replace(/^notify:.*\n/m, '')
       .replace(/file:.*/, `file:${join(stage.dir, '.lab', 'token')}`),
   });
   git(cwd, 'init');

@@ -15,6 +15,7 @@ import * as z from 'zod';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { wrapLines } from '../../../lib/tell/formats/wrap.ts';
 import { inProcess } from '../../support/e2e/in-process.ts';
+import { NTFY_HOST } from '../../support/harness/ntfy.ts';
 import { plain, type Start } from '../../support/harness/programs.ts';
 import { Stage } from '../../support/harness/stage.ts';
 import { playOn } from '../../support/harness/steps.ts';
@@ -31,6 +32,7 @@ const COLUMNS = 80;
 const WORLD = WorldFile.parse({
   nodes: ['pve1', 'pve2'],
   outside: ['10.0.0.1:53', '10.0.0.9:445'],
+  names: { 'ntfy.sh': NTFY_HOST },
   storages: [
     { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'] },
     { id: 'nas', content: ['backup'], shared: true },
@@ -265,6 +267,7 @@ test("the README's first example moves a failed service, and nothing but the inv
       '[cron 1, expect no calls, cron 9, expect running dns on pve2, expect answers dns]',
     );
     assert.equal(reader.untracked(), 'inventory/home.yaml\ninventory/pve-root-ca.pem');
+    assert.match(stage.ntfy.received.map(({ title }) => title).join(), /dns is down.*dns is up again/);
     const { operations } = openOperations(stage.stateOf(stage.who), { clock: stage.clock }).list();
     // Real cron overlaps its commands, but here the failover waits for the minute after the restart.
     const idleMs = (operations[1]?.createdAt ?? 0) - (operations[0]?.endedAt ?? 0);

@@ -35,7 +35,7 @@ const ports = examplePorts(stage.portBase);
 const nodesOfWeb = (): string[] =>
   stage.lab.running().flatMap(({ hostname, node }) => (hostname === 'web' ? node : []));
 
-// The README's inventory, with the token outside the repository.
+// The README's inventory, with the token outside the repository, and without its target on the internet.
 const files = {
   '.gitconfig': '[user]\nname = Anna\nemail = anna@example.invalid\n[credential]\nhelper = store\n',
   '.git-credentials': `${SERVER.replace('//', `//owner:${gitea.token}@`)}\n`,
@@ -45,6 +45,7 @@ const files = {
     .replaceAll(/10\.0\.0\.1(\d):8006/g, (_, node: string) => `127.0.0.1:${ports.api[`pve${node}`]}`)
     .replace('10.0.0.53:53', `127.0.0.1:${ports.dns}`)
     .replace('/home/anna/.config', '/srv/anna')
+    .replace(/^notify:.*\n/m, '')
     .replace('local-lvm', 'local'),
   // The nightly line would arrive at any point of the story.
   crontab: blocksOf('docs/cron.md', 'cron')
