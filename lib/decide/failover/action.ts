@@ -1,6 +1,7 @@
 /** Turns a failover whose gates have all passed into the action that is journaled, and describes it. Pure. */
 
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
+import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -12,10 +13,11 @@ import { targetLabel } from '../copies/clusters-and-vmids.ts';
 import { copyName } from '../copies/names.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { unusedCopies } from '../leftovers/unused-copies.ts';
+import { isPortable, restoresAsRoot } from '../placement/host-settings.ts';
 import { lossLabels } from '../placement/left-out.ts';
 import type { PlacementInput } from '../placement/placement-input.ts';
 import { fitOn } from '../placement/placement.ts';
-import { rootDigests } from '../placement/root-settings.ts';
+import { knownRawLines, rootDigests, savedRootSettings } from '../placement/root-settings.ts';
 import type { Candidate } from './candidates.ts';
 import type { Destination, Move } from './destination.ts';
 import { sourceStoppedBy } from './source-gate.ts';
@@ -45,6 +47,7 @@ export function actionOf(
     ...(config?.startup === undefined ? {} : { startup: config.startup }),
     ...(search.former === undefined ? {} : { former: search.former }),
     ...settingsOfAction(search, target),
+    ...droppedRawLines(input, { current, config }),
     vmid,
     epoch,
     volid: backup?.volid ?? null,
@@ -100,6 +103,17 @@ function settingsOfAction(
     ...(lacks.length === 0 ? {} : { lacks }),
     ...(rootSettings.length === 0 ? {} : { rootSettings }),
   };
+}
+
+/** Only root's restore keeps raw lines. */
+function droppedRawLines(
+  { guest, observation, record }: GuestCase,
+  { current, config }: Pick<Move, 'current' | 'config'>,
+): Pick<FailoverAction, 'dropped'> {
+  if (config === null || restoresAsRoot(guest.failover, config)) return {};
+  const trust = savedRootSettings(record, detailOfCopy(observation, current)?.config);
+  const dropped = knownRawLines(config, trust).filter(isPortable);
+  return dropped.length === 0 ? {} : { dropped };
 }
 
 function fencingSteps(fence: readonly string[], { leftAlone }: ClusterView, home: string): string[] {

@@ -49,7 +49,16 @@ export function hostSettings(config: ArchivedConfig): HostSetting[] {
   ];
 }
 
-function rawSetting(line: ArchivedConfig['raw'][number]): HostSetting {
+/** The first may contain a secret. The others depend on the node, or on the owners that the restore has given the files. */
+const NOT_PORTABLE = /^lxc\.(environment|net|id_?map)/;
+
+/** Whether an operator can be advised to set the raw line on any node. */
+export function isPortable(line: ArchivedConfig['raw'][number]): boolean {
+  const { kind, isOptional } = rawSetting(line);
+  return !NOT_PORTABLE.test(line.key) && (kind === 'raw' || (kind === 'device' && isOptional === true));
+}
+
+export function rawSetting(line: ArchivedConfig['raw'][number]): HostSetting {
   const { key, value } = line;
   const rule = keyRule('lxc', key);
   const path = mountEntrySource(value);

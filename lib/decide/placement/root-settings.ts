@@ -131,6 +131,11 @@ export function rootSettingIssues(
   ];
 }
 
+/** The raw lines that the live guest has had. An operator must not be advised to set those of a forged backup. */
+export function knownRawLines({ raw }: ArchivedConfig, { rootSettings = [] }: Trust): Line[] {
+  return raw.filter((line) => rootSettings.includes(lineDigest(line)));
+}
+
 /** Lists the root-only settings whose digests are not `known`; null: there are none. */
 export function unknownRootSettings(config: ArchivedConfig, known: readonly string[]): string | null {
   const digests = new Set(known);

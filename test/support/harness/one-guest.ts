@@ -11,6 +11,8 @@ export interface Home {
   readonly kind?: GuestKind;
   /** Lines of web's config. */
   readonly config?: Readonly<Record<string, string>>;
+  /** Its raw `lxc.*` lines. */
+  readonly raw?: readonly string[];
   /** How long web takes to shut down. */
   readonly shutdownSeconds?: number;
   readonly world?: z.input<typeof WorldFile>;
@@ -36,7 +38,7 @@ export function playHome(home: Home, steps: readonly StoryStep[]): Promise<void>
   const file = WorldFile.parse({
     backups: [{ vmid: 101, age: '4h' }],
     ...world,
-    [list]: [{ ...web, shutdownSeconds: home.shutdownSeconds }, ...(world[list] ?? [])],
+    [list]: [{ ...web, raw: home.raw, shutdownSeconds: home.shutdownSeconds }, ...(world[list] ?? [])],
   });
   const isPair = file.nodes.length === 2;
   const inventory = withBlocks(`cluster: home
