@@ -3,7 +3,9 @@
 import { keyRule } from '../../model/cluster/config-keys.ts';
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import type { HostSetting } from '../../model/cluster/host-settings.ts';
+import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
 import { mappingPath } from '../../model/cluster/resource-mappings.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { configText } from '../../util/text.ts';
 import { mountValue } from './mounts.ts';
@@ -74,6 +76,22 @@ export function rawSetting(line: ArchivedConfig['raw'][number]): HostSetting {
     paths: [path],
     ...(isMount && options.includes('optional') ? { isOptional: true } : {}),
   };
+}
+
+/** The storages of the guest's disks; absent: one of them, or something else that its start needs, is on its node. */
+export function sharedStoragesOf(
+  { config, node }: GuestDetail,
+  view: ClusterView | undefined,
+): { sharedStorages?: string[] } {
+  const { mounts, vm } = config;
+  const volumes = [...mounts, ...(vm?.media ?? [])].map(({ source }) => storageOf(source));
+  const storages = [...new Set([...volumes, vm?.cloudInitStorage ?? []].flat())];
+  const isShared = (id: string): boolean =>
+    view?.storages.some((each) => each.storage === id && each.node === node && each.shared) === true;
+  const isTied = hostSettings(config).some(({ kind }) => ['mount', 'device', 'file'].includes(kind));
+  return !isTied && mounts.every(({ kind }) => kind === 'volume') && storages.every(isShared)
+    ? { sharedStorages: storages }
+    : {};
 }
 
 /** Whether `pct restore` runs as root, in place of the API call. */

@@ -11,6 +11,8 @@ export interface Home {
   readonly kind?: GuestKind;
   /** Lines of web's config. */
   readonly config?: Readonly<Record<string, string>>;
+  /** The storage of its root disk. */
+  readonly storage?: string;
   /** Its raw `lxc.*` lines. */
   readonly raw?: readonly string[];
   /** How long web takes to shut down. */
@@ -38,7 +40,10 @@ export function playHome(home: Home, steps: readonly StoryStep[]): Promise<void>
   const file = WorldFile.parse({
     backups: [{ vmid: 101, age: '4h' }],
     ...world,
-    [list]: [{ ...web, raw: home.raw, shutdownSeconds: home.shutdownSeconds }, ...(world[list] ?? [])],
+    [list]: [
+      { ...web, storage: home.storage, raw: home.raw, shutdownSeconds: home.shutdownSeconds },
+      ...(world[list] ?? []),
+    ],
   });
   const isPair = file.nodes.length === 2;
   const inventory = withBlocks(`cluster: home
