@@ -22,6 +22,8 @@ export function createAllFence(parts: readonly PowerSwitch[]): PowerSwitch {
 
   return {
     name: 'all',
+    statusTimeoutMs: Math.max(...parts.map(({ statusTimeoutMs = 0 }) => statusTimeoutMs)),
+    speedUp: parts.find(({ speedUp }) => speedUp !== undefined)?.speedUp,
     async status(signal) {
       const reads = await Promise.all(
         labeled.map(async ({ label, status }) => ({ label, ...(await status(signal)) })),

@@ -19,8 +19,8 @@ export type DriverRuntime = Pick<
 >;
 
 /**
- * The time limit for reading the status of a plug or a BMC, regardless of its own timeout, so that the other reads are
- * still recent enough for a proof.
+ * The time limit for reading the status of a plug or a BMC in a poll, regardless of its own timeout, so that the other
+ * reads are still recent enough for a proof.
  */
 const STATUS_TIMEOUT_MS = 5_000;
 
@@ -29,7 +29,7 @@ const STATUS_TIMEOUT_MS = 5_000;
  * by operators; they are implemented elsewhere.
  */
 export function fenceDrivers(configs: readonly FenceConfig[], runtime: DriverRuntime): FenceDriver[] {
-  return powerSwitches(configs, runtime).map(({ name, status, off }) => ({ name, status, off }));
+  return powerSwitches(configs, runtime).map(({ on: _on, ...driver }) => driver);
 }
 
 /** The same drivers with `on`. Only `fence on` uses them. */
@@ -64,27 +64,31 @@ function createSwitch(config: SwitchConfig, runtime: DriverRuntime): PowerSwitch
   }
 }
 
-/** Reads the power state from all drivers concurrently. */
+/** Reads the power state from all drivers concurrently. A controller gets its whole timeout. */
 export function readAllPower(
   drivers: readonly FenceDriver[],
   { clock }: Pick<DriverRuntime, 'clock'>,
   signal: AbortSignal | undefined,
 ): Promise<(PowerRead & { readonly driver: string })[]> {
   return Promise.all(
-    drivers.map(async (driver) => ({ driver: driver.name, ...(await readPower(driver, clock, signal)) })),
+    drivers.map(async (driver) => ({
+      driver: driver.name,
+      ...(await readPower(driver, clock, signal, Math.max(driver.statusTimeoutMs ?? 0, STATUS_TIMEOUT_MS))),
+    })),
   );
 }
 
-/** Reads the status within five seconds, or returns `unknown`. Rejects only when `signal` aborts. */
+/** Reads the status within the limit, or returns `unknown`. Rejects only when `signal` aborts. */
 export async function readPower(
-  driver: Pick<FenceDriver, 'status'>,
+  driver: Pick<FenceDriver, 'status' | 'speedUp'>,
   clock: Clock,
   signal: AbortSignal | undefined,
+  limitMs = STATUS_TIMEOUT_MS,
 ): Promise<PowerRead> {
   try {
-    return await withDeadline(clock, STATUS_TIMEOUT_MS, signal, (inner) => driver.status(inner));
+    return await withDeadline(clock, limitMs, signal, (inner) => driver.status(inner));
   } catch (error) {
     if (!(error instanceof DeadlineError)) throw error;
-    return { power: 'unknown', detail: error.message };
+    return { power: 'unknown', detail: [error.message, driver.speedUp ?? []].flat().join('; ') };
   }
 }

@@ -4,6 +4,10 @@ import type { FenceStatus } from '../model/cluster/fence-status.ts';
 
 export interface FenceDriver {
   readonly name: string;
+  /** How long a reading may take where no proof waits for it; absent: five seconds. */
+  readonly statusTimeoutMs?: number | undefined;
+  /** What makes a slow reading faster. */
+  readonly speedUp?: string | undefined;
   /** Reads the power state. If the device does not respond, returns `unknown` with the reason instead of throwing. */
   readonly status: (signal?: AbortSignal) => Promise<PowerRead>;
   /**

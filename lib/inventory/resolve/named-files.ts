@@ -78,12 +78,21 @@ function resolveSwitch(
     resolveSecret(ref, part, [...path, ...below], context);
   switch (fence.driver) {
     case 'http': {
-      const { password, token, headers } = fence;
+      const { password, token, headers, tls } = fence;
       const as = fence.device ?? 'http';
       return {
         ...fence,
         ...(password === undefined ? {} : { password: secret(password, as, 'password') }),
         ...(token === undefined ? {} : { token: secret(token, as, 'token') }),
+        ...(tls && {
+          tls: resolveTls(
+            `the plug ${new URL(fence.status.url).origin}`,
+            tls,
+            part,
+            [...path, as, 'tls'],
+            context,
+          ),
+        }),
         ...(headers === undefined
           ? {}
           : {

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import type { HttpCall, SwitchConfig } from '../../model/inventory/fence.ts';
 import type { SecretRef } from '../../model/inventory/references.ts';
 import * as f from './fields.ts';
+import { tls } from './tls.ts';
 
 type Plug = Extract<SwitchConfig, { driver: 'http' }>;
 
@@ -22,8 +23,8 @@ const common = {
   timeout: f.duration({ maxMs: 600_000 }).optional().describe('Timeout per request. Default 10s.'),
 };
 
-function get(address: string, path: string): HttpCall {
-  return { url: `http://${address}${path}`, method: 'GET' };
+function get(origin: string, path: string): HttpCall {
+  return { url: `${origin}${path}`, method: 'GET' };
 }
 
 function login(user: string, password: SecretRef | undefined): Pick<Plug, 'user' | 'password'> {
@@ -42,9 +43,18 @@ export const shelly = f
       .describe('Device generation: 1 (Plug S), 2 (Plus), 3 or 4. `http://HOST/shelly` shows it.'),
     relay: f.count(0, 15).optional().describe('Relay number, starting at 0. Default 0.'),
     user: z.string().min(1).max(200).optional().describe('User name (generation 1 only). Default admin.'),
+    tls: tls
+      .optional()
+      .describe('Uses HTTPS, with this certificate verification. New devices need it. Default: HTTP.'),
   })
-  .transform(({ host: at, gen, relay = 0, user, password, timeout }, context): Plug => {
-    const base = { driver: 'http', device: 'shelly', timeoutMs: timeout ?? DEFAULT_TIMEOUT_MS } as const;
+  .transform(({ host: address, gen, relay = 0, user, password, timeout, tls: how }, context): Plug => {
+    const at = `${how === undefined ? 'http' : 'https'}://${address}`;
+    const base = {
+      driver: 'http',
+      device: 'shelly',
+      ...(how && { tls: how }),
+      timeoutMs: timeout ?? DEFAULT_TIMEOUT_MS,
+    } as const;
     if (gen === 1)
       return {
         ...base,
@@ -71,7 +81,8 @@ export const tasmota = f
     ...common,
     relay: f.count(1, 32).optional().describe('Relay number on a device with several relays, starting at 1.'),
   })
-  .transform(({ host: at, relay, password, timeout }): Plug => {
+  .transform(({ host: address, relay, password, timeout }): Plug => {
+    const at = `http://${address}`;
     const power = `Power${relay ?? ''}`;
     return {
       driver: 'http',

@@ -7,7 +7,7 @@ import { DAY_MS } from '../../util/units.ts';
 import { agent } from './fence-agent.ts';
 import { shelly, tasmota } from './fence-plugs.ts';
 import * as f from './fields.ts';
-import { tls } from './tls.ts';
+import { serverTls, tls, tlsForUrl } from './tls.ts';
 
 const HTTP_TIMEOUT_MS = 10_000;
 
@@ -34,9 +34,10 @@ const http = f
       .optional()
       .describe('Other secret headers, each as env:NAME or file:PATH.')
       .meta({ written: [{ 'X-Api-Key': 'env:PLUG_KEY' }] }),
+    tls: serverTls,
     timeout: timeout.describe('Timeout per request. Default 10s.'),
   })
-  .transform(({ timeout: timeoutMs, ...given }, context): SwitchConfig => {
+  .transform(({ timeout: timeoutMs, tls: how, ...given }, context): SwitchConfig => {
     if (given.token !== undefined && (given.user !== undefined || given.password !== undefined))
       return f.refuse(
         context,
@@ -44,7 +45,13 @@ const http = f
         'keep either token, or user and password',
         ['token'],
       );
-    return { driver: 'http', ...given, timeoutMs: timeoutMs ?? HTTP_TIMEOUT_MS };
+    const plain = [given.off, given.status, given.on].find((call) => call?.url.startsWith('http:') === true);
+    return {
+      driver: 'http',
+      ...given,
+      ...tlsForUrl((plain ?? given.status).url, how, context),
+      timeoutMs: timeoutMs ?? HTTP_TIMEOUT_MS,
+    };
   });
 
 const controller = f.httpUrl.transform((value, context): string => {

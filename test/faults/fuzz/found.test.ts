@@ -128,6 +128,7 @@ test("a plug's response and a hook's output are sanitized", async (t) => {
       clock,
       env: {},
       randomHex: () => '',
+      dispatcher: () => assert.fail('no TLS here'),
       httpDispatcher: () => Promise.resolve(labDispatcher({ handle }, clock, () => 'plug')),
     },
   );

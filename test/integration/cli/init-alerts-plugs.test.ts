@@ -1,8 +1,11 @@
 /** `init` tests an alert target and each plug before it adds them, and keeps their secrets out of the inventory. */
 
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { createServer as createHttps } from 'node:https';
+import { createServer as createTcp } from 'node:net';
 import { test, type TestContext } from 'node:test';
 import * as z from 'zod';
 import { offerAlertTarget } from '../../../lib/features/setup/cli/init/devices/alerts.ts';
@@ -13,7 +16,7 @@ import { readSecret } from '../../../lib/inventory/secrets.ts';
 import { deliver } from '../../../lib/tell/notify/deliver.ts';
 import { messageText, testMessage } from '../../../lib/tell/notify/message.ts';
 import { password, tokenSecret } from '../../secrets.ts';
-import { listen } from '../../support/observe/probe-helpers.ts';
+import { identity, listen } from '../../support/observe/probe-helpers.ts';
 import { person } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 
@@ -115,4 +118,28 @@ test('a plug is added only if it reports power on and belongs to no other node',
     urls.filter((url) => /Set|turn=|%20/.test(url)),
     [],
   );
+});
+
+test('a Shelly that redirects to HTTPS is added with its fingerprint, if the operator trusts that', async (t) => {
+  const { context, result } = await initialized(t);
+  const id = await identity();
+  const secure = createHttps(id, (_, response) => response.end('{"output":true}'));
+  const plain = createServer((_, response) =>
+    response.writeHead(307, { location: 'https://127.0.0.1/' }).end(),
+  );
+  // A real one uses the ports 80 and 443. Here one port serves both, by the first byte of a TLS handshake.
+  const both = createTcp((socket) =>
+    socket.once('readable', () => {
+      const first: unknown = socket.read(1);
+      socket.unshift(first instanceof Buffer ? first : '');
+      (first instanceof Buffer && first[0] === 0x16 ? secure : plain).emit('connection', socket);
+    }),
+  );
+  const host = `127.0.0.1:${await listen(t, both)}`;
+  await offerPlugs(result, person('yes', host, 'no', host, 'yes', '', '', ''), context);
+  const [plug] = loadInventory(context.dir, { env: {} }).clusters['home']?.nodes['pve1']?.fence ?? [];
+  assert.deepEqual(plug?.driver === 'http' && [plug.status.url, plug.tls], [
+    `https://${host}/rpc/Switch.GetStatus?id=0`,
+    { kind: 'fingerprint', sha256: [new X509Certificate(id.cert).fingerprint256] },
+  ]);
 });

@@ -36,6 +36,7 @@ function driver(t: TestContext, port: number, patch: Partial<HttpFence> = {}) {
       clock: systemClock,
       env: { PLUG: password('plug') },
       httpDispatcher: () => Promise.resolve(agent),
+      dispatcher: () => assert.fail('no TLS here'),
       randomHex: (bytes) => 'c'.repeat(bytes * 2),
     },
   );

@@ -1,10 +1,12 @@
 /** Tests Shelly, Tasmota and a node with two power supplies, against HTTP servers that follow the devices' manuals. */
 
 import assert from 'node:assert/strict';
-import { createHash } from 'node:crypto';
+import { createHash, X509Certificate } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer as createHttps } from 'node:https';
 import { test, type TestContext } from 'node:test';
 import { Agent } from 'undici';
+import { systemRuntime } from '../../../lib/cli/system-runtime.ts';
 import { digestAuthorization } from '../../../lib/fence/digest-auth.ts';
 import { fenceDrivers, powerSwitches } from '../../../lib/fence/driver.ts';
 import { readPowerOnBehavior } from '../../../lib/fence/power-on-state.ts';
@@ -15,7 +17,7 @@ import { execFile } from '../../../lib/system/exec.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { password } from '../../secrets.ts';
 import { container, folder, HEAD } from '../../support/inventory/folder.ts';
-import { closedPort, listen } from '../../support/observe/probe-helpers.ts';
+import { closedPort, identity, listen, type Identity } from '../../support/observe/probe-helpers.ts';
 
 /** Loads an inventory with `fence: [ … ]` for pve1, and returns the resolved fences. */
 function configs(t: TestContext, yaml: string): readonly FenceConfig[] {
@@ -394,7 +396,13 @@ test('the drivers for automatic fencing cannot power on (invariant 5)', (t) => {
   const given = runtime(t);
   assert.equal(fenceDrivers(every, given).length, 6);
   for (const driver of fenceDrivers(every, given))
-    assert.deepEqual(Object.keys(driver).toSorted(), ['name', 'off', 'status'], driver.name);
+    assert.deepEqual(
+      Object.entries(driver)
+        .flatMap(([key, value]) => (typeof value === 'function' ? key : []))
+        .toSorted(),
+      ['off', 'status'],
+      driver.name,
+    );
   for (const { name, on } of powerSwitches(every, given)) assert.notEqual(on, null, name);
 });
 
@@ -453,3 +461,49 @@ for (const [yaml, path, says, expected] of AFTER_A_CUT)
     assert.deepEqual([plug.asked, found], [path.split(' ').map((each) => `GET ${each}`), expected]);
     assert.equal(staysOff, expected.length === 0 && !('Command' in says));
   });
+
+test('a Shelly that redirects to HTTPS is switched with its pinned certificate, and with no other', async (t) => {
+  const [own, other] = [await identity(), await identity()];
+  let output = true;
+  const secure = createHttps(own, ({ url = '' }, response) => {
+    if (url.includes('on=false')) output = false;
+    response.end(JSON.stringify({ output }));
+  });
+  const plain = createServer((_, response) =>
+    response.writeHead(307, { location: 'https://127.0.0.1/' }).end(),
+  );
+  const [securePort, plainPort] = [await listen(t, secure), await listen(t, plain)];
+  const driver = (yaml: string): PowerSwitch =>
+    powerSwitches(configs(t, yaml), systemRuntime({}))[0] ?? assert.fail();
+  const pin = ({ cert }: Identity): string =>
+    `tls: { fingerprint: '${new X509Certificate(cert).fingerprint256}' }`;
+  const shelly = (id: Identity): PowerSwitch =>
+    driver(`{ shelly: { host: '127.0.0.1:${securePort}', gen: 3, ${pin(id)} } }`);
+  const http = (origin: string): string =>
+    `{ http: { off: { url: '${origin}/?on=false' }, status: { url: '${origin}/', field: output, off: false }, ${pin(own)} } }`;
+
+  const { detail } = await driver(`{ shelly: { host: '127.0.0.1:${plainPort}', gen: 3 } }`).status();
+  assert.match(detail, /redirects to HTTPS; pin its certificate/);
+  await assert.rejects(shelly(other).off(), /its certificate fingerprint is/);
+  assert.equal((await driver(http(`https://127.0.0.1:${securePort}`)).status()).power, 'on');
+  await shelly(own).off();
+  assert.equal((await shelly(own).status()).power, 'off');
+  assert.throws(() => configs(t, http('http://127.0.0.1')), /requires an https URL/);
+});
+
+test('a brief 429 is waited out, and a lasting one is reported', async (t) => {
+  let [now, busyUntil, commands] = [0, 2_000, 0];
+  const server = createServer((_, response) => {
+    if (now >= busyUntil) commands += 1;
+    response.writeHead(now < busyUntil ? 429 : 200).end('{}');
+  });
+  const yaml = `{ shelly: { host: '127.0.0.1:${await listen(t, server)}', gen: 3 } }`;
+  // Only the waits between the attempts pass; the timeout does not.
+  const sleep = (ms: number): Promise<void> =>
+    new Promise((resolve) => (ms < 5_000 ? resolve(void (now += ms)) : undefined));
+  const [plug] = powerSwitches(configs(t, yaml), { ...runtime(t), clock: { now: () => now, sleep } });
+  await plug?.off();
+  busyUntil = Infinity;
+  await assert.rejects(async () => plug?.off(), /HTTP status 429/);
+  assert.equal(commands, 1);
+});

@@ -5,6 +5,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer } from 'node:https';
 import { test, type TestContext } from 'node:test';
 import { createAgentFence } from '../../../lib/fence/agent.ts';
+import { readAllPower, readPower } from '../../../lib/fence/driver.ts';
 import { createRedfishFence } from '../../../lib/fence/redfish.ts';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
 import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
@@ -84,6 +85,34 @@ test('powers off through the controller’s reset link, and sends no command if 
   assert.deepEqual(await driver.status(), { power: 'off', detail: 'PowerState=Off' });
   await driver.off();
   assert.equal(bmc.requests.filter((r) => r.startsWith('POST')).length, 1);
+});
+
+test('a slow controller gets its timeout, and from its second reading on is fast enough for a proof', async (t) => {
+  // Each request takes 3 s on a clock that only the controller advances. Past a limit, it no longer responds.
+  const timers = new Set<{ leftMs: number; readonly end: () => void }>();
+  const clock = {
+    now: () => 0,
+    sleep: (leftMs: number, signal?: AbortSignal) =>
+      new Promise<void>((end) => {
+        const timer = { leftMs, end };
+        timers.add(timer);
+        signal?.addEventListener('abort', () => timers.delete(timer));
+      }),
+  };
+  const slow = async () => {
+    const made = await controller(t, { timeoutMs: 60_000 });
+    made.bmc.instead = () => {
+      const due = [...timers].filter((timer) => (timer.leftMs -= 3_000) < 0 && timers.delete(timer));
+      for (const { end } of due) end();
+      return due.length > 0;
+    };
+    return made;
+  };
+  const [patient, hurried] = [await slow(), await slow()];
+  assert.equal((await readAllPower([patient.driver], { clock }, undefined))[0]?.power, 'on');
+  const first = await readPower(hurried.driver, clock, undefined);
+  assert.deepEqual([first.power, first.detail.includes('`system`')], ['unknown', true]);
+  assert.equal((await readPower(hurried.driver, clock, undefined)).power, 'on');
 });
 
 test('only PowerState=Off counts as off, and a missing state is unknown', async (t) => {
