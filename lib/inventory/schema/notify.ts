@@ -120,7 +120,7 @@ const webhook = z.union([
         .max(65_536)
         .optional()
         .describe(
-          'Body template with the placeholders {{title}}, {{text}}, {{topic}}, {{urgency}}, {{containers}}, {{at}} and {{url}}. Default: all fields as JSON.',
+          'Body template with the placeholders {{title}}, {{text}}, {{topic}}, {{urgency}}, {{containers}}, {{at}} and {{url}}, which are escaped in JSON and in a form. Default: all fields as JSON.',
         ),
       tls: serverTls,
     })

@@ -100,7 +100,7 @@ export function httpRequestOf(via: HttpVia, message: Message, read: (ref: Secret
       const body =
         via.body === undefined
           ? JSON.stringify({ ...message, at: new Date(message.at).toISOString() })
-          : fillTemplate(via.body, message);
+          : fillTemplate(via.body, message, headers['content-type']);
       const type = /^\s*[{[]/.test(body) ? 'application/json' : 'text/plain; charset=utf-8';
       return { url: urlOf(via.url), method: via.method, headers: { 'content-type': type, ...headers }, body };
     }

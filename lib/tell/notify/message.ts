@@ -123,9 +123,10 @@ export function shortenBytes(text: string, most: number): string {
 
 /**
  * Fills in `{{title}}`, `{{text}}`, `{{topic}}`, `{{urgency}}`, `{{containers}}`, `{{at}}` and `{{url}}`. In a JSON
- * template the values are string-escaped, so that text from a node cannot inject JSON.
+ * template the values are string-escaped, so that text from a node cannot inject JSON. In a form they are URL-encoded.
  */
-export function fillTemplate(template: string, message: Message): string {
+export function fillTemplate(template: string, message: Message, contentType = ''): string {
+  const isForm = /^\s*application\/x-www-form-urlencoded/i.test(contentType);
   const json = /^\s*[{[]/.test(template);
   const values: Readonly<Record<string, string>> = {
     title: message.title,
@@ -139,6 +140,7 @@ export function fillTemplate(template: string, message: Message): string {
   return template.replaceAll(/\{\{(\w+)\}\}/g, (written, name: string) => {
     const value = getOwn(values, name);
     if (value === undefined) return written;
-    return json ? JSON.stringify(value).slice(1, -1) : value;
+    if (json) return JSON.stringify(value).slice(1, -1);
+    return isForm ? new URLSearchParams({ '': value }).toString().slice(1) : value;
   });
 }

@@ -240,6 +240,18 @@ test('webhook: sends the message as JSON or through a template, with headers tha
   ]);
 });
 
+test('webhook: the values in a form are encoded', async (t) => {
+  const { port, heard } = await web(t);
+  const form = `headers: { Content-Type: application/x-www-form-urlencoded }, body: 'title={{title}}&message={{text}}'`;
+  const text = 'R&D + 100% =\n😀';
+  const to = target(t, `webhook: { url: "http://127.0.0.1:${port}/", ${form} }`);
+  await deliver(to, { ...MESSAGE, text }, systemRuntime({}));
+  assert.deepEqual(Object.fromEntries(new URLSearchParams(heard[0]?.body)), {
+    title: MESSAGE.title,
+    message: text,
+  });
+});
+
 test('exec: passes the message to the program, and reports its failure', async (t) => {
   const to = target(
     t,
