@@ -180,6 +180,11 @@ export class Storages {
     this.#specs = [...this.#specs, storage];
   }
 
+  /** `pvesm remove` */
+  remove(id: string): void {
+    this.#specs = this.#specs.filter((storage) => storage.id !== id);
+  }
+
   find(id: string): StorageSpec | undefined {
     return this.#specs.find((storage) => storage.id === id);
   }

@@ -1,5 +1,6 @@
 /** A later `init` without flags: compares the clusters with the inventory, shows one plan, and asks once. */
 
+import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
 import type { Cluster, Inventory } from '../../../../../model/inventory/inventory.ts';
 import { BlockedError, InputError } from '../../../../../util/errors.ts';
 import { askOrDecline } from '../ask.ts';
@@ -24,6 +25,8 @@ export interface LaterOutcome {
   /** What could not be read, and so may differ too. */
   readonly unread: readonly string[];
   readonly advice: readonly string[];
+  /** The backup storages of the inventory that no node has. */
+  readonly missing: readonly string[];
 }
 
 /** The first part of a cluster's plan, which asks nothing. */
@@ -32,6 +35,8 @@ interface MemberPlan {
   readonly nodes: NodePlan;
   readonly repairs: Repairs;
 }
+
+type RemainingPlan = GuestPlan & Pick<LaterOutcome, 'missing'>;
 
 /** Returns an endpoint instead if the operator enters one of another cluster. */
 export function followChanges(
@@ -59,7 +64,7 @@ export function followChanges(
     }
     const members =
       early?.filter(({ cluster }) => clusters.includes(cluster)) ?? (await planMembers(clusters));
-    const plans: GuestPlan[] = [];
+    const plans: RemainingPlan[] = [];
     for (const member of members) {
       const taken = plans.flatMap(({ result }) => result.draft.containers.map(({ name }) => name));
       plans.push(await remainingPlan(member, { inventory, taken, run }, context));
@@ -69,8 +74,9 @@ export function followChanges(
     // A repair cannot wait for every read, and the next `init` completes it.
     if (unread.length > 0 && replacing.length === 0 && flags.allNodes !== true) throw unreadError(unread);
     const results = plans.map(({ result }) => result).filter(({ draft }) => draft.containers.length > 0);
+    const missing = plans.flatMap((plan) => plan.missing);
     if (!(await isAccepted(replacing, changes, context)))
-      return { status: 'kept', results: flags.dryRun ? results : [], unread, advice: [] };
+      return { status: 'kept', results: flags.dryRun ? results : [], unread, advice: [], missing };
     // The question may have been open for hours.
     const fresh = replacing.length === 0 ? [] : await planMembers(clusters);
     if (planLines(replacementsIn(fresh)).join() !== planLines(replacing).join())
@@ -84,7 +90,7 @@ export function followChanges(
       if (await offerWhatGuestsLack(result, context)) hasChanged = true;
     }
     const advice = [...fresh.map(({ repairs }) => repairs), ...plans].flatMap((plan) => plan.advice);
-    return { status: hasChanged ? 'changed' : 'same', results, unread, advice };
+    return { status: hasChanged ? 'changed' : 'same', results, unread, advice, missing };
   });
 }
 
@@ -113,7 +119,7 @@ function remainingPlan(
   member: MemberPlan,
   { inventory, taken, run }: { inventory: Inventory; taken: readonly string[]; run: RunCommand },
   context: InitContext,
-): Promise<GuestPlan> {
+): Promise<RemainingPlan> {
   const { members, joining, notes, changes } = member.nodes;
   const isForNodes = context.flags.allNodes === true;
   return withKnownCluster(member.cluster, inventory, context, async (first) => {
@@ -131,8 +137,13 @@ function remainingPlan(
       taken,
       compares: isForNodes ? 'nodes' : 'all',
     });
+    const { name } = member.cluster;
+    const used = Object.values(inventory.guests)
+      .filter(({ cluster, mode }) => cluster === name && mode === 'protect')
+      .flatMap((guest) => backupStoragesIn(guest, name));
     return {
       ...plan,
+      missing: [...new Set(used)].filter((id) => !known.storages.some(({ storage }) => storage === id)),
       changes: [
         ...joining,
         ...storageAccessChanges(known, plan.storages),
