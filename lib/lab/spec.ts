@@ -179,8 +179,10 @@ interface NodeSpec {
   readonly clockOffsetSeconds?: number;
   /** `exclude-path` in the node's /etc/vzdump.conf, comma-separated. */
   readonly excludePath?: string;
-  /** `tmpdir` in the same file. It is only reported. */
+  /** `tmpdir` in the same file. The space that it takes is not simulated. */
   readonly tmpdir?: string;
+  /** `script` in the same file, and the phase in which it exits with an error. */
+  readonly hook?: { readonly script: string; readonly failsIn?: string | undefined };
   /** `startall-onboot-delay`, in seconds. Default: 0. */
   readonly onbootDelay?: number;
   /** `quorum_votes` in corosync.conf. Default: 1. */

@@ -8,6 +8,7 @@ import type { FailoverAction } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { listed } from '../../util/text.ts';
 import { createdAtByHostClock } from '../backups/clocks.ts';
+import { hookText } from '../backups/hooks.ts';
 import { transferDestination } from '../backups/keepers.ts';
 import { targetLabel } from '../copies/clusters-and-vmids.ts';
 import { copyName } from '../copies/names.ts';
@@ -79,7 +80,9 @@ export function describeAction(
       isStopped: stopped !== undefined,
     }),
   ];
-  return [steps.join(', then '), ...(data.unseen == null ? [] : [data.unseen])].join('; ');
+  const script = view.nodes.find(({ name }) => name === current.node)?.version?.backupHook;
+  const hook = script === undefined || data.choice !== null ? [] : [hookText(current.node, script)];
+  return [steps.join(', then '), ...(data.unseen == null ? [] : [data.unseen]), ...hook].join('; ');
 }
 
 /** Names the copies that the move deletes first (act/failover/unused-copies.ts). */

@@ -84,8 +84,9 @@ export function omissionIssue(
   return { ...issue, omits: name };
 }
 
-/** Directories for temporary files and caches, whose content programs recreate. */
-const TRANSIENT_PATHS = /^\/?(tmp|var\/tmp|var\/cache|run|var\/run|var\/lock|proc|sys|dev|lost\+found)(\/|$)/;
+/** Directories for temporary files, caches and logs, without whose content a guest works. */
+const TRANSIENT_PATHS =
+  /^\/?(tmp|var\/tmp|var\/cache|var\/log|run|var\/run|var\/lock|proc|sys|dev|lost\+found)(\/|$)/;
 
 /**
  * The paths with data that a container's backup lacks. `byJobOn`: the storage, if a job may have created the backup;

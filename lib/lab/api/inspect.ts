@@ -67,7 +67,7 @@ function vzdumpDefaults({ world, node, caller, params }: Call): unknown {
   if (!caller.mayAny(path, ['Datastore.Audit', 'Datastore.AllocateSpace']))
     throw new ApiError(403, `Permission check failed (${path}, Datastore.Audit|Datastore.AllocateSpace)`);
   const { pruneBackups = 'keep-all=1' } = world.storages.demand(storage, node);
-  const { excludePath: paths, tmpdir } = world.spec.nodes.find(({ name }) => name === node) ?? {};
+  const { excludePath: paths, tmpdir, hook } = world.spec.nodes.find(({ name }) => name === node) ?? {};
   return {
     storage,
     mode: 'snapshot',
@@ -75,6 +75,7 @@ function vzdumpDefaults({ world, node, caller, params }: Call): unknown {
     'prune-backups': pruneBackups,
     ...(paths === undefined ? {} : { 'exclude-path': paths }),
     ...(tmpdir === undefined || !caller.may(`/nodes/${node}`, 'Sys.Audit') ? {} : { tmpdir }),
+    ...(hook === undefined || !caller.may(`/nodes/${node}`, 'Sys.Audit') ? {} : { script: hook.script }),
   };
 }
 

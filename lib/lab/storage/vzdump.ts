@@ -100,6 +100,14 @@ export class Vzdump {
     if (away !== null) throw new TaskFailure(`${activation} '${storage.id}': ${away}`);
     for (const vmid of request.vmids) if (cfs.find(vmid) !== null) demandBackup(caller, vmid);
     worker.log(`INFO: starting new backup job: vzdump ${request.commandLine}`);
+    const { hook } = this.#world.spec.nodes.find(({ name }) => name === node) ?? {};
+    // From Proxmox's source; unmeasured.
+    const runHook = (phase: string, ...args: readonly (string | number)[]): void => {
+      if (hook?.failsIn !== phase) return;
+      const error = `command '${[hook.script, phase, ...args].join(' ')}' failed: exit code 1`;
+      if (phase === 'job-end') worker.log(`ERROR: Backup job failed - ${error}`);
+      throw new TaskFailure(error);
+    };
     let failed = false;
     for (const vmid of request.vmids) {
       const owner = cfs.find(vmid);
@@ -111,7 +119,9 @@ export class Vzdump {
         worker.log(`INFO: Starting Backup of VM ${vmid} (${guests.kindOf(vmid)})`);
         worker.log(`INFO: Backup started at ${logStamp(at)}`);
         const save = { lxc: backUpLxc, qemu: backUpVm }[guests.kindOf(vmid)];
+        runHook('backup-start', request.mode, vmid);
         await save(this.#world, worker, { node, vmid, at, storage, request });
+        runHook('backup-end', request.mode, vmid);
         worker.log(`INFO: Finished Backup of VM ${vmid} (${clockOf(core.since(at))})`);
         worker.log(`INFO: Backup finished at ${logStamp(core.now())}`);
       } catch (error) {
@@ -129,6 +139,7 @@ export class Vzdump {
         if (aborted || (error instanceof BackupFailure && error.stopped)) break;
       }
     }
+    runHook('job-end');
     worker.log(`INFO: Backup job finished ${failed ? 'with errors' : 'successfully'}`);
     if (failed) throw new TaskFailure('job errors');
   }

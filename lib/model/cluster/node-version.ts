@@ -42,6 +42,8 @@ export const NodeVersion = z.object({
   zone: z.string().optional(),
   /** The bridges that have a port; undefined: not read. */
   uplinks: z.array(z.string()).readonly().optional(),
+  /** `script` in its /etc/vzdump.conf. */
+  backupHook: z.string().optional(),
   /** Absent: none are known. */
   exclusions: Exclusions.optional(),
   /** The exclusions have never been read completely. */

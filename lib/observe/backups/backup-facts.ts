@@ -14,7 +14,10 @@ import { rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { once } from '../../util/once.ts';
 import { NODE_DEADLINE_MS, type ViewDeps } from '../cluster/view.ts';
 
-type KnownExclusions = Pick<State['nodeVersions'][string], 'exclusions' | 'hasUnverifiedExclusions'>;
+type KnownExclusions = Pick<
+  State['nodeVersions'][string],
+  'exclusions' | 'hasUnverifiedExclusions' | 'backupHook'
+>;
 
 /**
  * Returns a reader for the nodes of a view. What can't be read keeps its `known` value. `isPending`: another try may
@@ -35,13 +38,15 @@ export function exclusionReader(
     // The call needs Datastore.Audit on the storage that it names.
     const storage = view.storages.find((each) => each.node === node && each.content.includes('backup'));
     const read = await Promise.all([
-      storage && api.inspect.excludedPaths(node, storage.storage, options).catch(unread),
+      storage && api.inspect.backupDefaults(node, storage.storage, options).catch(unread),
       readJobs().catch(unread),
     ]);
-    const [paths = known?.exclusions?.paths ?? [], jobs = known?.exclusions?.jobs ?? []] = read;
+    const [defaults, jobs = known?.exclusions?.jobs ?? []] = read;
+    const { paths = [], script } = defaults ?? { paths: known?.exclusions?.paths, script: known?.backupHook };
     return {
       exclusions: paths.length + jobs.length === 0 ? undefined : { paths, jobs },
       ...(read.includes(undefined) && !hasVerifiedExclusions(known) ? { hasUnverifiedExclusions: true } : {}),
+      ...(script === undefined ? {} : { backupHook: script }),
       isPending,
     };
   };

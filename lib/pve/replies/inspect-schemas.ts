@@ -7,7 +7,11 @@ import { flag, label, integer, nodeName, number, seconds, text } from './scalars
 /** In the schema this is a list. 9.1 returns the defaults as comma-separated text, and older jobs have NUL between. */
 const excludePath = omitted(z.union([text, z.array(text)]));
 
-export const VzdumpDefaultsReply = z.looseObject({ 'exclude-path': excludePath, tmpdir: omitted(text) });
+export const VzdumpDefaultsReply = z.looseObject({
+  'exclude-path': excludePath,
+  tmpdir: omitted(text),
+  script: omitted(text),
+});
 
 /** A backup; without notes the field is missing, or empty. */
 export const VolumeReply = z.looseObject({ notes: omitted(text, '') });

@@ -56,10 +56,12 @@ export interface Inspection extends HardwareInspection {
   machineTypes(node: string, options?: CallOptions): Promise<string[]>;
   /** Flags of the node's processor, as Linux names them: `avx2`. */
   processorFlags(node: string, options?: CallOptions): Promise<string[]>;
-  /** Paths that the node's /etc/vzdump.conf excludes from every backup. Needs Datastore.Audit on the storage. */
-  excludedPaths(node: string, storage: string, options?: CallOptions): Promise<string[]>;
-  /** `tmpdir` in the same file; null: it is not set. */
-  tmpdir(node: string, storage: string, options?: CallOptions): Promise<string | null>;
+  /** `exclude-path`, `tmpdir` and `script` in the node's /etc/vzdump.conf. Needs Datastore.Audit on `storage`. */
+  backupDefaults(
+    node: string,
+    storage: string,
+    options?: CallOptions,
+  ): Promise<{ paths: string[]; tmpdir: string | null; script: string | undefined }>;
   /** The backup jobs that exclude paths. Needs Sys.Audit on `/`. */
   excludingJobs(options?: CallOptions): Promise<Exclusions['jobs']>;
   /** All lines of a backup's notes, since lists of a Proxmox Backup Server only have the first one. */
@@ -191,13 +193,9 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
       const call = getCall(`reading the CPU of ${node}`, node, path('nodes', node, 'status'));
       return (await read(call, schemas.ProcessorReply, options)).cpuinfo.flags.split(/\s+/);
     },
-    async excludedPaths(node, storage, options) {
-      return pathsIn(
-        (await read(defaultsCall(node, storage), schemas.VzdumpDefaultsReply, options))['exclude-path'],
-      );
-    },
-    async tmpdir(node, storage, options) {
-      return (await read(defaultsCall(node, storage), schemas.VzdumpDefaultsReply, options)).tmpdir ?? null;
+    async backupDefaults(node, storage, options) {
+      const reply = await read(defaultsCall(node, storage), schemas.VzdumpDefaultsReply, options);
+      return { paths: pathsIn(reply['exclude-path']), tmpdir: reply.tmpdir ?? null, script: reply.script };
     },
     async excludingJobs(options) {
       const jobs = await read(JOBS_CALL, schemas.BackupJobsReply, options);

@@ -68,7 +68,7 @@ const READS: readonly (readonly [RegExp, (api: PveApi) => Promise<unknown>])[] =
   [/^\/cluster\/replication$/, (api) => api.inspect.replicationJobs()],
   [/^\/nodes\/[^/]+\/replication$/, (api) => api.inspect.replicas('pve1')],
   [/^\/cluster\/options$/, (api) => api.inspect.tagAccess()],
-  [/\/vzdump\/defaults$/, (api) => api.inspect.excludedPaths('pve1', 'nas')],
+  [/\/vzdump\/defaults$/, (api) => api.inspect.backupDefaults('pve1', 'nas')],
   [/^\/version$/, (api) => api.version()],
 ];
 

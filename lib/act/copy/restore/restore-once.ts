@@ -123,7 +123,8 @@ async function recordBackupCompleteness(
   if (archiveOf(volid) !== archiveOf(ownBackup)) return;
   const storage = storageOf(volidInCluster(guest, from.cluster, ownBackup));
   try {
-    const paths = await apis.get(from.cluster)?.inspect.excludedPaths(from.node, storage, { signal });
+    const { paths } =
+      (await apis.get(from.cluster)?.inspect.backupDefaults(from.node, storage, { signal })) ?? {};
     if (paths === undefined) return;
     const excluded = excludedFromBackup({ paths, jobs: [] }, from, null);
     if (dataNotInBackup(from.type === 'qemu' ? config : { ...config, excluded }).length === 0)

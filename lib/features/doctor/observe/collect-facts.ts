@@ -338,7 +338,8 @@ async function readSettings({
   const tmpdirs: Record<string, string | null> = {};
   if (nfs !== undefined)
     for (const node of online)
-      tmpdirs[node] = await orNull(api.inspect.tmpdir(node, nfs.storage, options), options);
+      tmpdirs[node] =
+        (await orNull(api.inspect.backupDefaults(node, nfs.storage, options), options))?.tmpdir ?? null;
   const directories =
     input.access.size < 2
       ? null
