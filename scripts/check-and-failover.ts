@@ -21,7 +21,8 @@ import {
   startBackgroundProcess,
   type Run,
 } from '../lib/cli/run/run-once.ts';
-import { HOUSEKEEPING } from '../lib/features/each-run.ts';
+import { runWaiting } from '../lib/cli/run/run-waiting.ts';
+import { HOUSEKEEPING, uncopiedGuests } from '../lib/features/each-run.ts';
 import { runIfMain } from './run-if-main.ts';
 
 export const checkAndFailover = defineCommand({
@@ -69,7 +70,9 @@ export const checkAndFailover = defineCommand({
 async function runOnce(run: Run): Promise<RunResult> {
   const { session, options, operations } = run;
   if (options.dryRun) return resultOf(session, await poll(run, { count: false }), operations);
-  if (session.isolation !== null) return runIsolated(session, session.isolation, options, HOUSEKEEPING);
+  if (session.upgrade !== null) return runWaiting(session, session.upgrade, options, uncopiedGuests);
+  if (session.isolation !== null && session.isolation !== 'upgrade')
+    return runIsolated(session, session.isolation, options, HOUSEKEEPING);
 
   await prepare(run);
   const counted = await resumeBeside(run, () => poll(run, { count: true }));

@@ -18,6 +18,9 @@ import { cleanUpInterruptedRefreshes } from './standby/act/cleanup.ts';
 import { startDueStandbyRefresh } from './standby/cli/due-standby.ts';
 import { syncNotices } from './sync/tell/notices.ts';
 
+/** For the alert of a node that waits for an upgrade, and so does no housekeeping. */
+export { uncopiedGuests } from './keeper/cli/each-run.ts';
+
 export const HOUSEKEEPING: readonly HousekeepingTask[] = [
   // First, because it adds the buttons to the alerts, and starts the failovers that were confirmed with them.
   { name: 'serve the phone buttons', needs: ['all guests'], takesConfirmations: true, run: servePhone },

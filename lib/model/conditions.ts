@@ -49,6 +49,7 @@ const RULES = {
 
   // ProxWarden itself.
   service: { item: 'service-stopped', subject: 'host', inStatus: 'top', seenIn: 'any-cluster' },
+  upgrade: { item: 'upgrade-unfinished', subject: null, inStatus: 'top', seenIn: 'state' },
   run: { item: 'run-failed', subject: 'host', inStatus: 'top', seenIn: 'state' },
   sync: { item: 'sync', subject: 'host', inStatus: 'own-line', seenIn: 'state' },
   inventory: { item: 'inventory', subject: 'host', inStatus: 'own-line', seenIn: 'state' },

@@ -35,7 +35,9 @@ export async function repairDatabase(
   const repair = planRepair(replacement, copies);
   const writes = [...repair.blocked, ...repair.restored];
   if (writes.length + repair.lost.length === 0) return;
-  await state.update((s) => recordRepair(s, repair, runtime.clock.now()));
+  // An upgraded node that may not write the state yet has failed nothing over.
+  if (repair.restored.length + repair.owed.length + repair.displaced.length > 0)
+    await state.update((s) => recordRepair(s, repair, runtime.clock.now()));
   // The storages and the lock may have taken minutes, and no edit from that time may be overwritten.
   const present = local.readConfigs();
   if (writes.some(({ path }) => present[path] !== replacement.present[path]))

@@ -101,6 +101,7 @@ function sessionOptions(
     // A guest that is down must not wait until the inventory is fixed.
     despiteBroken: args.planned !== true,
     despiteIsolation: args.node !== undefined,
+    refusesInUpgrade: true,
   };
 }
 

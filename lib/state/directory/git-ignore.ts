@@ -9,7 +9,7 @@ import { JOURNAL_FOLDERS } from './location.ts';
 import { giveToOwner } from './owner.ts';
 
 const JSON_FILES =
-  'addresses checks drilled failed-run failed-runs heartbeat inventory kinds last-valid logged lost-calls made neighbors observation onboot-delays outbox partial-polls phone standbys state watchdog-polls witness';
+  'addresses checks drilled failed-run failed-runs heartbeat inventory kinds last-valid logged lost-calls made neighbors observation onboot-delays outbox partial-polls phone standbys state state.format-* upgrade watchdog-polls witness';
 
 /** Everything that ProxWarden creates in a state directory, as git's patterns. List a new file here. */
 const PATTERNS = [

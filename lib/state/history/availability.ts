@@ -29,7 +29,7 @@ export const GuestDay = z.object({
   /** Total milliseconds between such runs, and the part of that time from a first failure to the recovery. */
   seenMs: z.number().min(0),
   downMs: z.number().min(0),
-  /** During an outage: the time up to which `downMs` includes it, epoch ms. Earlier versions drop this field. */
+  /** During an outage: the time up to which `downMs` includes it, epoch ms. */
   downUntil: z.number().optional(),
   /** When the last such run was, epoch ms. */
   lastAt: z.number(),
@@ -38,10 +38,7 @@ export const GuestDay = z.object({
    */
   latency: z.record(z.string(), z.number().int().min(1)),
   maxMs: z.number().nullable(),
-  /**
-   * Hourly statistics (hours.ts). Absent if an earlier version wrote the file: earlier versions that share the
-   * directory drop this field.
-   */
+  /** Hourly statistics (hours.ts); absent: unknown. */
   hours: z.string().optional(),
 });
 export type GuestDay = z.infer<typeof GuestDay>;

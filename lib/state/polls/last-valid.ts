@@ -7,7 +7,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { StateError } from '../../util/errors.ts';
-import { DurableJson, readHead } from '../directory/durable.ts';
+import { DurableJson, headOf } from '../directory/durable.ts';
 import { stateLocation } from '../directory/location.ts';
 
 const LastValidFile = z.object({
@@ -38,7 +38,7 @@ function lastValidFile(local: string): DurableJson<z.infer<typeof LastValidFile>
 
 /** Whether an identical inventory is already stored. Throws StateError. */
 export function isInventoryStored(local: string, stamp: string): boolean {
-  return HEAD.exec(readHead(lastValidFile(local).path, HEAD_BYTES))?.[1] === stamp;
+  return HEAD.exec(String(headOf(lastValidFile(local).path, HEAD_BYTES)))?.[1] === stamp;
 }
 
 /** Throws StateError. */

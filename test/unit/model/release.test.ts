@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { releaseOn } from '../../../lib/state/installed-nodes.ts';
 
-const release = { polledAt: 100, version: '0.2.0', hasCurrentHold: true };
+const release = { polledAt: 100, version: '0.2.0', format: 2 };
 
 for (const [name, runners, expected] of [
   ['known from its last poll', { 'pve1.lan': 100 }, release],

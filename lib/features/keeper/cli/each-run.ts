@@ -4,6 +4,7 @@
  */
 
 import { readCopying } from '../../../act/backup/copy-archive.ts';
+import type { RunResult } from '../../../act/check-and-failover.ts';
 import type { FinishedRun } from '../../../cli/run/housekeeping.ts';
 import type { Session } from '../../../cli/session.ts';
 import {
@@ -57,7 +58,26 @@ export async function keepBackups(session: Session, run: FinishedRun): Promise<s
   return errors;
 }
 
-function keptGuestsOf({ inventory }: Session, { state }: FinishedRun, view: ClusterView): KeptGuest[] {
+/** The guests whose newest archive was not found on their keeper, if that is one of these nodes. */
+export async function uncopiedGuests(
+  session: Session,
+  run: RunResult,
+  keepers: readonly string[],
+): Promise<string[]> {
+  const names: string[] = [];
+  for (const view of Object.values(run.observation.clusters)) {
+    const guests = keptGuestsOf(session, run, view).filter(
+      ({ current, keeper }) => keepers.includes(keeper.node) && apiResponds(view, current.node),
+    );
+    for (const own of groupBy(guests, ({ keeper }) => keeper.storage).values()) {
+      const listings = own[0] && (await listArchives(session, view, own[0].keeper, own));
+      names.push(...(listings?.lacking ?? []).map(({ guest }) => guest.name));
+    }
+  }
+  return names;
+}
+
+function keptGuestsOf({ inventory }: Session, { state }: RunResult, view: ClusterView): KeptGuest[] {
   return Object.values(inventory.guests)
     .toSorted((a, b) => a.priority - b.priority)
     .flatMap((guest) => {

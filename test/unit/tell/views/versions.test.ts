@@ -11,7 +11,7 @@ for (const [versions, expected] of [
 ] as const)
   test(`status names the older nodes if the recorded versions are [${versions.join(', ')}]`, () => {
     const releases = Object.fromEntries(
-      versions.map((version, n) => [`pve${n + 1}`, { version, polledAt: 1, hasCurrentHold: true }]),
+      versions.map((version, n) => [`pve${n + 1}`, { version, polledAt: 1, format: 2 }]),
     );
     assert.match(versionWarnings({ runners: { pve1: 1, pve2: 1, pve3: 1 }, releases }).join(''), expected);
   });

@@ -1,0 +1,48 @@
+/** The alerts of an upgraded node that may not convert the shared state yet. Pure. */
+
+import type { TwoNodes } from '../../decide/two-nodes/lone-node.ts';
+import { listed } from '../../util/text.ts';
+import { DAY_MS, HOUR_MS } from '../../util/units.ts';
+import type { Alert } from './notices.ts';
+
+const LIST_MAX = 30;
+
+/** The step for an older node. `upgraded`: a node that has the new release. */
+export function upgradeStep(upgraded: string): string {
+  return `run \`proxwarden install --all-nodes\` on ${upgraded}`;
+}
+
+interface Unfinished {
+  readonly node: string;
+  /** The online nodes that wait, and those for which they wait. */
+  readonly upgraded: readonly string[];
+  readonly older: readonly string[];
+  /** The guests whose newest backup a waiting node should have copied. */
+  readonly uncopied: readonly string[];
+}
+
+/** Only the first of the waiting nodes sends it. */
+export function unfinishedUpgradeAlert({ node, upgraded, older, uncopied }: Unfinished): Alert {
+  const copies =
+    uncopied.length === 0 ? '' : `. No copy was found of the newest backup of ${listed(uncopied, LIST_MAX)}`;
+  return {
+    key: 'upgrade',
+    container: null,
+    text: `An older ProxWarden on ${listed(older)} protects the guests. The new one on ${listed(upgraded)} waits, and neither creates nor copies backups${copies}`,
+    next: upgradeStep(node),
+    parts: [...uncopied],
+    delayMs: upgraded[0] === node ? HOUR_MS : Infinity,
+    reminderMs: DAY_MS,
+  };
+}
+
+export function outdatedNodeAlert({ node, other }: TwoNodes, why: string): Alert {
+  return {
+    key: 'sight',
+    container: null,
+    about: { kind: 'upgrade-outdated', name: node },
+    text: `${why}. ProxWarden only monitors on ${node}, so that the older release on ${other} can still read the state`,
+    next: `power on ${other}. If it has failed permanently, run \`proxwarden reconcile --end-hold\` on ${node}`,
+    parts: ['outdated'],
+  };
+}
