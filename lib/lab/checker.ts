@@ -32,8 +32,8 @@ export class Checker {
   readonly #overlaps = new Map<string, number>();
 
   /**
-   * The starts that nodes requested at boot, by node and vmid. `outdated`: requested from a config database that lacks
-   * the autostart block.
+   * The starts that nodes requested at boot, by node and vmid. `outdated`: requested without a boot hold, from a
+   * config database that lacks the autostart block.
    */
   readonly #asked = new Map<string, { readonly at: number; readonly outdated: boolean }>();
   /** How each running copy was started, by node and vmid, in start order. */

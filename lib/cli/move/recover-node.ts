@@ -11,7 +11,12 @@ import type { Operation } from '../../model/operation.ts';
 import { InconclusiveError, type ExitCode } from '../../util/errors.ts';
 import type { Session } from '../session.ts';
 import { printErr, printOut, printWarnings } from '../terminal/print.ts';
-import { confirmAlone, refuseOnOutdatedNode, startsAfterLowering } from './confirm-alone.ts';
+import {
+  confirmAlone,
+  confirmWithoutWitness,
+  refuseOnOutdatedNode,
+  startsAfterLowering,
+} from './confirm-alone.ts';
 import { printNothingDown, withSharedSession, type Failover } from './failover-arguments.ts';
 import { moveSeveral } from './move-several.ts';
 import { checkPlan, executePlan } from './saved-plans.ts';
@@ -42,15 +47,18 @@ export async function recoverNode(
   const move = (on: Session, agreed: Failover, resumed: readonly Operation[] = []): Promise<ExitCode> =>
     plan === null ? moveGuestsOf(on, agreed, { node: place, resumed }, moveAll) : executePlan(on, plan);
   if (session.isolation === null) return move(session, args);
-  // This is the last of two nodes, which must regain quorum first. A stale plan must leave the votes as they are.
+  // This node must regain quorum first, or end its boot hold. A stale plan must leave both as they are.
   if (plan !== null) await checkPlan(session, plan);
   const hasBooted = await hasBootedAlone(session);
-  const isAgreed = await confirmAlone(session, place, args);
+  const isHeld = session.isolation === 'no-witness';
+  if (isHeld) await confirmWithoutWitness(session, place, args);
+  const confirmed = isHeld ? args : { ...args, confirmOff: place };
+  const isAgreed = !isHeld && (await confirmAlone(session, place, args));
   if (args.dryRun) return move(session, args);
   const code = await withSharedSession(session, args, async (shared) => {
     await resumeStoppedMoves(shared);
     const resumed = hasBooted ? await interruptedFailovers(shared, place) : [];
-    return move(shared, { ...args, confirmOff: place, yes: args.yes || isAgreed }, resumed);
+    return move(shared, { ...confirmed, yes: args.yes || isAgreed }, resumed);
   });
   for (const line of await startsAfterLowering(session, hasBooted))
     (args.json ? printErr : printOut)(session.invocation.io, line);

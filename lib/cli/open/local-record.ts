@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { awaitsWitness } from '../../act/boot/held-node.ts';
 import type { ActContext } from '../../act/operation/context.ts';
 import { followMarkerRule, heldSince, hostBootTime } from '../../act/two-nodes/marker-rule.ts';
 import type { NodeContext } from '../../act/two-nodes/repair-database.ts';
@@ -25,7 +26,7 @@ import {
   saveRecord,
 } from '../../state/on-nodes/local-record.ts';
 import { quorateMembers } from '../../state/on-nodes/lone-record.ts';
-import type { StateStore } from '../../state/store.ts';
+import { openState, type StateStore } from '../../state/store.ts';
 import { localCopyOf } from '../../system/shared-files.ts';
 import { asPast } from '../../tell/notify/at-delivery.ts';
 import type { Notice } from '../../tell/notify/notices.ts';
@@ -62,7 +63,8 @@ export function openSharedState(dir: string, runtime: Runtime, report: Reporter[
 
 /** Why this node's polls work from its local record; null: they use the state directory. */
 export async function findIsolation(dir: string, runtime: Runtime): Promise<Isolation | null> {
-  return isolationOf(dir) ?? ((await heldSince(dir, runtime)) === null ? null : 'boot-hold');
+  const isolation = isolationOf(dir) ?? ((await heldSince(dir, runtime)) === null ? null : 'boot-hold');
+  return isolation ?? ((await awaitsWitness(runtime, dir)) ? 'no-witness' : null);
 }
 
 /** Brings into the shared state and the configs what only this node has. */
@@ -76,6 +78,12 @@ export async function settleWithoutSession(dir: string, { runtime, io }: Invocat
   if (quorateMembers(dir) === null) return;
   const report: Reporter['report'] = (event) => printWarnings(io, event.kind === 'note' ? [event.text] : []);
   await settleWithCluster({ runtime, state: openSharedState(dir, runtime, report), reporter: { report } });
+}
+
+/** An isolated node with quorum still gains database versions, so its peer must find its marker. */
+export async function markLoneQuorum(dir: string, { runtime, reporter }: ActContext): Promise<void> {
+  const context = { runtime, reporter, state: openState(dir, runtime) };
+  await withQuorum(context, () => followMarkerRule(context));
 }
 
 /** Passes on what this node has recorded without quorum, and what the shared state has lost. */
@@ -135,7 +143,11 @@ function rearmAlerts({ needs }: State, unsent: readonly OutboxEntry[]): void {
 export async function updateRecord(context: ActContext): Promise<void> {
   const { state, runtime } = context;
   await settleWithCluster(context);
-  await withQuorum(context, async () => saveRecord(state, await hostBootTime(runtime), runtime));
+  await withQuorum(context, async () => {
+    // The record must keep what this node knew before its boot.
+    if (!(await awaitsWitness(runtime, state.dir)))
+      await saveRecord(state, await hostBootTime(runtime), runtime);
+  });
 }
 
 /** A damaged record must not end the protection. */

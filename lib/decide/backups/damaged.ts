@@ -6,6 +6,7 @@
 
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
+import { withMark } from '../../model/copies/witness-mark.ts';
 import type { State } from '../../model/state/state.ts';
 import { foreignText } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
@@ -94,9 +95,9 @@ export function parseDamageMark(notes: string): string | null {
   return reason === undefined ? null : foreignText(reason, 1000);
 }
 
-/** The first line as it was before the mark. */
+/** The first line as it was before any mark. */
 export function firstLineWithoutMark(notes: string): string {
-  const [line = ''] = notes.split(/\r?\n/, 1);
+  const [line = ''] = withMark(notes, null).split(/\r?\n/, 1);
   return line.startsWith(DAMAGE_MARK) && line.includes(MARK_SEPARATOR)
     ? line.slice(line.indexOf(MARK_SEPARATOR) + MARK_SEPARATOR.length)
     : line;

@@ -90,7 +90,7 @@ function silenceOf(
 }
 
 /** `isLate`: a later read may have found the node silent. */
-function recordSignOfLife(
+export function recordSignOfLife(
   state: ReachabilityState,
   node: Target,
   { at, now, isLate }: { readonly at: number; readonly now: number; readonly isLate: boolean },

@@ -15,7 +15,7 @@ export function resetWarning(nodes: readonly string[]): string {
 }
 
 export const QDEVICE_RISK =
-  'a reset node stays on with outdated configs. While the other node reboots, the QDevice can give it quorum, and it then starts its originals with old data';
+  'a reset node stays on with outdated configs. While the other node reboots, the QDevice can give it quorum. Unless ProxWarden polls within three minutes, it then starts its originals with old data';
 
 export const FASTER_POLLS = 'run `proxwarden install --every 10s`';
 

@@ -5,7 +5,10 @@ import type { World } from '../world.ts';
 /** Only for a node with quorum, which sees the live database. */
 export function localNodeOf({ nodes, cfs, core, guests, storages }: World, node: string): LocalNode {
   return {
-    hasCurrentHold: () => nodes.get(node).bootHold,
+    isHolding: () => nodes.get(node).bootHold && nodes.get(node).clearedBoot !== nodes.get(node).bootedAt,
+    answerHold(_dir, answer) {
+      nodes.get(node).answer = { bootedAt: nodes.get(node).bootedAt, guests: answer };
+    },
     readConfigs: () => Object.fromEntries(cfs.dump()),
     writeGuestConfig(path, text) {
       const place = parseConfigPath(path);

@@ -1,3 +1,4 @@
+import type { HoldAnswer } from '../../model/cluster/local-node.ts';
 import { DAY_MS } from '../../util/units.ts';
 import type { Core } from '../core.ts';
 import type { WorldSpec } from '../spec.ts';
@@ -37,8 +38,12 @@ export interface NodeState {
   removed: boolean;
   /** How often a new machine has joined under this name. Each has a new certificate. */
   replacements: number;
-  /** The boot hold is installed: `startall` runs only after 15 s of uninterrupted quorum. */
+  /** The boot hold is installed (boot-hold.ts). On a stand-alone node, it is that of a mutual pair. */
   bootHold: boolean;
+  /** The boot, by its `bootedAt`, during which the hold has ended or needs no answer. */
+  clearedBoot: number;
+  /** ProxWarden's last answer to the hold, and the boot during which it was given. */
+  answer?: { readonly bootedAt: number; readonly guests: HoldAnswer };
   /** Asked in each second of the hold with quorum. While it is true, the hold does not end. */
   isMarked?: () => boolean;
   /** `startall-onboot-delay`, in seconds. */
@@ -74,6 +79,7 @@ export function runningNodes(core: Core, spec: WorldSpec): NodeState[] {
     removed: false,
     replacements: 0,
     bootHold: false,
+    clearedBoot: core.now() - DAY_MS,
     onbootDelay: node.onbootDelay ?? 0,
     separated: false,
   }));

@@ -1,4 +1,4 @@
-/** The pve-guests service: how a node starts its guests after a boot. */
+/** `startall`: how a node starts its guests after a boot. */
 
 import { parseConfig, parseProperties } from '../guests/config.ts';
 import { KINDS } from '../guests/kind.ts';
@@ -7,51 +7,31 @@ import type { Task, Worker } from '../tasks.ts';
 import type { World } from '../world.ts';
 import { requestStart } from './ha-requests.ts';
 
-/**
- * How often `startall` and the boot hold check for quorum, and how long the hold requires uninterrupted quorum, in
- * milliseconds.
- */
-const TIMES = { poll: 1_000, hold: 15_000 } as const;
+/** How often `startall` checks for quorum, in milliseconds. */
+const POLL_MS = 1_000;
 
 /** From this release on, `startall` starts several guests of one order at once (PVE's source; unmeasured). */
 const PARALLEL = { since: '9.1.2', starts: 8 } as const;
 
-/** Runs `startall` on a node that has booted, after its start delay and the boot hold, if it has them. */
-export function startGuests(world: World, node: string): void {
-  const { core, nodes } = world;
-  const state = nodes.get(node);
-  if (state.separated) nodes.expectOne(node);
-  const { bootedAt } = state;
-  const hold = (quorateMs: number): void => {
-    if (state.power === 'off' || state.goingDown || state.bootedAt !== bootedAt) return;
-    if (!state.bootHold || nodes.standalone) return startAll(world, node);
-    const quorate = nodes.quorate(node);
-    const isMarked = quorate && state.isMarked?.() === true;
-    if (state.separated || (quorate && !isMarked && quorateMs >= TIMES.hold)) startAll(world, node);
-    else core.after(TIMES.poll, () => hold(quorate ? quorateMs + TIMES.poll : 0));
-  };
-  if (state.onbootDelay === 0) hold(0);
-  else core.after(state.onbootDelay * 1000, () => hold(0));
-}
-
 /**
  * Waits for quorum, and starts the guests in their order. The list comes from the node's database at the first moment
  * of quorum. Neither a later `onboot: 0` nor a later HA entry removes a guest from it (docs/dev/proxmox.md, “Outdated
- * config database”).
+ * config database”). `only`: the parameter `vms`.
  */
-function startAll(world: World, node: string): void {
+export function startAll(world: World, node: string, only?: readonly number[]): Task {
   const { tasks, guests, cfs, ha, nodes, checker, databases } = world;
-  tasks.spawn(node, 'startall', '', 'root@pam', async (worker) => {
+  return tasks.spawn(node, 'startall', '', 'root@pam', async (worker) => {
     if (!nodes.quorate(node)) worker.log('waiting for quorum ...');
-    while (!nodes.quorate(node)) await worker.sleep(TIMES.poll);
+    while (!nodes.quorate(node)) await worker.sleep(POLL_MS);
     const wanted = cfs
       .list(node)
+      .filter((vmid) => only?.includes(vmid) ?? true)
       .map((vmid) => ({ vmid, values: parseConfig(cfs.read(node, vmid) ?? '').values }))
       .filter(({ values }) => values.get('onboot') === '1' && values.get('template') !== '1')
       .filter(({ vmid }) => ha.managing(vmid) === undefined)
       .map(({ vmid, values }) => ({
         vmid,
-        outdated: databases.missedBlock(node, vmid),
+        outdated: !nodes.get(node).bootHold && databases.missedBlock(node, vmid),
         ...startupOf(values.get('startup') ?? ''),
       }))
       .toSorted((a, b) => a.order - b.order || a.vmid - b.vmid);

@@ -1,10 +1,15 @@
 /** Texts by their path below /etc/pve. */
 export type ConfigFiles = Readonly<Record<string, string>>;
 
-/** What root does on its own node without the API, so that it needs no token and no inventory. Throws StateError. */
+/** The guests that the boot hold may start. A list is valid until the hold takes ProxWarden for silent. */
+export type HoldAnswer = 'all' | { readonly vmids: readonly number[]; readonly at: number };
+
+/** What ProxWarden does on its own node without the API, so that it needs no token and no inventory. Throws StateError. */
 export interface LocalNode {
-  /** Whether the boot hold is the one that this version installs. */
-  hasCurrentHold(): boolean;
+  /** Whether a boot hold that reads answers has yet to end during this boot. It may not have begun. */
+  isHolding(): boolean;
+  /** `dir`: the local state directory. */
+  answerHold(dir: string, answer: HoldAnswer): void;
   /** The configs of all nodes' guests, and the other files that an operator commonly edits. */
   readConfigs(): ConfigFiles;
   /** `path`: below /etc/pve. */

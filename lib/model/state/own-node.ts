@@ -14,5 +14,8 @@ export const OwnNode = z.object({
   lowering: z.object({ at: z.number(), by: z.string() }).optional(),
 });
 
-/** Why a node cannot write the shared state. `boot-hold`: it could, but its peer has yet to repair the configs. */
-export type Isolation = 'no-quorum' | 'no-cluster-fs' | 'boot-hold';
+/**
+ * Why a node does not write the shared state. `boot-hold`: its peer has yet to repair the configs. `no-witness`: it has
+ * booted without a majority of the nodes, and may have missed a failover.
+ */
+export type Isolation = 'no-quorum' | 'no-cluster-fs' | 'boot-hold' | 'no-witness';

@@ -67,6 +67,11 @@ export function quorateMembers(stateDir: string): Members | null {
   return { node, online, others: Object.keys(readMembers().nodelist ?? {}).filter((name) => name !== node) };
 }
 
+/** Counts nodes, not votes. */
+export function lacksMajority({ others, online }: Members): boolean {
+  return 2 * online.length <= others.length + 1;
+}
+
 export function hasMarker(node: string): boolean {
   return fileExists(MARKER_PREFIX + node);
 }

@@ -215,7 +215,8 @@ test('a manual `pvecm expected 1` on the outdated node is detected, and a named 
     'expect said /power on pve2/',
     // The alert waits 30 s for the other guests of the node.
     2,
-    'expect mail /old data/',
+    'expect mail /missed the failover of web/',
+    'expect nothing runs of web',
     'expect 0 mails of /no backup job/',
   );
   await play('run failover web --confirm-off pve2', 'expect exit 0', 'expect running web on pve1');

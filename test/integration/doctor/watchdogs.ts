@@ -26,7 +26,6 @@ export const WATCHDOGS: readonly Fault[] = [
       p.world = { ...p.world, version: '9.9.0' };
       for (const plant of [withSentinel, withFence, withShell]) plant(p);
     },
-    'watchdog-qdevice',
     'watchdog-unmeasured',
     'watchdog-hold',
     'version-unmeasured',

@@ -8,8 +8,13 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { systemNode } from '../../../lib/cli/local-node.ts';
 import {
+  ANSWER_FILE,
+  BOOT_ID,
+  CLEARED_FILE,
   HOLD_FILE,
   HOLD_INSTALLED,
+  HOLD_OUTDATED,
+  PAIR_VARIABLE,
   LONE_RECORD,
   MARKER_PREFIX,
 } from '../../../lib/model/cluster/boot-hold.ts';
@@ -17,13 +22,15 @@ import type { ShellCommand } from '../../../lib/model/runtime.ts';
 import { rootShell } from '../../../lib/shell/ssh.ts';
 import { scratchFolder } from '../../scratch.ts';
 
+const THIS_BOOT = '0b1e7c52-9d0a-4c1f-8f6e-3a5d2c7b9e10';
 const PROGRAMS = {
-  sleep: `n=$(($(cat seconds) + 1)); echo $n >seconds; [ $n -lt 200 ] || kill $PPID; [ ! -e at-$n ] || . ./at-$n`,
+  sleep: `n=$(($(cat seconds) + 1)); echo $n >seconds; [ $n -lt 400 ] || kill $PPID; [ ! -e at-$n ] || . ./at-$n`,
   // pmxcfs shows quorum in the mode of a link, which no other file system can.
   ls: `[ -L "$2" ] || exit 2; if [ -e quorate ]; then echo lrwxr-xr-x; else echo lr-xr-xr-x; fi`,
   pgrep: `cat pmxcfs`,
   systemctl: `echo "$@" >>"$(dirname "$0")/systemctl.log"`,
   pct: '',
+  pvesh: `echo "$(cat seconds) $*" >>pvesh.log`,
 };
 
 function clusterNode(t: TestContext) {
@@ -35,6 +42,9 @@ function clusterNode(t: TestContext) {
     'etc/corosync',
     'etc/pve/proxwarden',
     'var/lib/proxwarden/record',
+    'my state',
+    'run',
+    'proc/sys/kernel/random',
   ])
     mkdirSync(join(dir, path), { recursive: true });
   for (const [name, text] of Object.entries(PROGRAMS))
@@ -43,6 +53,9 @@ function clusterNode(t: TestContext) {
   symlinkSync('nodes', join(dir, 'etc/pve/local'));
   writeFileSync(join(dir, 'pmxcfs'), '812 /usr/bin/pmxcfs\n');
   writeFileSync(join(dir, 'seconds'), '0');
+  writeFileSync(join(dir, 'pvesh.log'), '');
+  writeFileSync(join(dir, BOOT_ID), `${THIS_BOOT}\n`);
+  writeFileSync(join(dir, 'etc/pve/.members'), '"a": { "online": 1}\n"b": { "online": 1}\n');
   const path = `${join(dir, 'bin')}:/usr/bin:/bin`;
   const order = (kind: Extract<ShellCommand['kind'], 'greet' | `${string}-hold`>) =>
     rootShell(
@@ -52,26 +65,146 @@ function clusterNode(t: TestContext) {
   return { dir, path, order, file: join(dir, 'etc', HOLD_FILE) };
 }
 
+interface BootOptions {
+  /** The text of the drop-in; default: the current one. */
+  readonly hold?: string;
+  readonly env?: Readonly<Record<string, string>>;
+  readonly before?: (dir: string) => void;
+}
+
 /** Boots with `events`, which are shell commands by second. Returns when the guests start, and the hold's log. */
-async function boot(t: TestContext, events: Readonly<Record<number, string>>) {
+async function boot(
+  t: TestContext,
+  events: Readonly<Record<number, string>>,
+  { hold, env, before }: BootOptions = {},
+) {
   const { dir, path, order, file } = clusterNode(t);
   await order('install-hold');
+  before?.(dir);
   for (const [second, text] of Object.entries(events)) writeFileSync(join(dir, `at-${second}`), text);
-  const [, script = ''] = /^ExecStartPre=-\/bin\/sh -c "([^"\\%]*)"$/m.exec(readFileSync(file, 'utf8')) ?? [];
-  const asRun = script.replaceAll('$$', '$').replaceAll(/\/(etc|var)\//g, '$1/');
-  const log = execFileSync('/bin/sh', ['-c', asRun], { cwd: dir, env: { PATH: path }, encoding: 'utf8' });
-  return { second: Number(readFileSync(join(dir, 'seconds'), 'utf8')), log: log.trim().split('\n') };
+  const [, script = ''] =
+    /^ExecStartPre=-\/bin\/sh -c "([^"'\\%]*)"$/m.exec(hold ?? readFileSync(file, 'utf8')) ?? [];
+  const asRun = script.replaceAll('$$', '$').replaceAll(/\/(etc|var|run|proc)\//g, '$1/');
+  const log = execFileSync('/bin/sh', ['-c', asRun], {
+    cwd: dir,
+    env: { PATH: path, ...env },
+    encoding: 'utf8',
+  });
+  const read = (name: string): string => readFileSync(join(dir, name), 'utf8').trim();
+  return { second: Number(read('seconds')), log: log.trim().split('\n'), started: read('pvesh.log'), dir };
 }
 
 test('guests start after 15 s of quorum, and the log has one line for each reason to wait', async (t) => {
-  assert.deepEqual(await boot(t, { 40: 'touch quorate' }), {
-    second: 55,
-    log: [
-      'boot hold: waiting for quorum, configs may be outdated',
-      'boot hold: quorate, waiting 15 s for current configs',
-      'boot hold: starting guests',
-    ],
-  });
+  const { second, log } = await boot(t, { 40: 'touch quorate' });
+  assert.deepEqual(
+    { second, log },
+    {
+      second: 55,
+      log: [
+        'boot hold: waiting for quorum, configs may be outdated',
+        'boot hold: quorate, waiting 15 s for current configs',
+        'boot hold: starting guests',
+      ],
+    },
+  );
+});
+
+const members = (...online: number[]): string =>
+  `printf '"n": { "id": 1, "online": %s}\\n' ${online.join(' ')} >etc/pve/.members`;
+const ALONE = `touch quorate; ${members(1, 0)}`;
+const answer = (guests: string, { at = 1, id = THIS_BOOT, dir = 'var/lib/proxwarden' } = {}): string =>
+  `echo '${id}:${at}:${guests}' >'${dir}/${ANSWER_FILE}'`;
+const STARTALL = '--nooutput create /nodes/localhost/startall --vms 999999999,';
+
+for (const [title, events, second] of [
+  ['a node without a majority of the nodes waits for the answer', { 1: ALONE, 40: answer('all') }, 40],
+  ['an early answer does not shorten the wait for current configs', { 1: ALONE, 2: answer('all') }, 16],
+  ['without an answer, the guests start three minutes after quorum', { 50: ALONE }, 230],
+  ['they also start if ProxWarden dies after an answer', { 1: ALONE, 100: answer('') }, 280],
+  [
+    'each new answer extends the wait',
+    { 1: ALONE, 100: answer(''), 200: answer('', { at: 2 }), 370: answer('all') },
+    370,
+  ],
+  ['an answer from an earlier boot does not count', { 1: `${ALONE}; ${answer('all', { id: 'f00d' })}` }, 181],
+  ['a node that joins ends the wait, 15 s later', { 1: ALONE, 60: members(1, 1) }, 75],
+  [
+    'a node that joins in the first 15 s has time to bring its configs',
+    { 1: `${ALONE}; ${answer('all')}`, 14: members(1, 1) },
+    29,
+  ],
+  ['two of three nodes need no answer', { 1: `touch quorate; ${members(1, 0, 1)}` }, 16],
+  ['two of four nodes need one', { 1: `touch quorate; ${members(1, 0, 1, 0)}`, 30: answer('all') }, 30],
+  ['root can end the wait', { 1: ALONE, 30: `touch .${CLEARED_FILE}` }, 30],
+] as const)
+  test(title, async (t) => assert.equal((await boot(t, events)).second, second));
+
+test('the guests that an answer lists start once, and an empty list starts none', async (t) => {
+  const events = {
+    1: ALONE,
+    20: answer(''),
+    30: answer('102,104'),
+    40: answer('102,104', { at: 2 }),
+    50: answer('all'),
+  };
+  assert.equal((await boot(t, events)).started, `30 ${STARTALL}102,104`);
+});
+
+test('an answer cannot pass options or commands to root', async (t) => {
+  const events = { 1: ALONE, 20: answer('1 --force 1;$(touch run/x) *'), 30: answer('all') };
+  const { started, dir } = await boot(t, events);
+  assert.deepEqual([started, existsSync(join(dir, 'run/x'))], [`20 ${STARTALL}1force1touchrunx`, false]);
+});
+
+test("an interrupted backup's lock is removed before any answer", async (t) => {
+  const before = (dir: string): void => {
+    mkdirSync(join(dir, 'etc/pve/nodes/lxc'));
+    writeFileSync(join(dir, 'etc/pve/nodes/lxc/101.conf'), 'onboot: 1\nlock: backup\n');
+  };
+  assert.equal((await boot(t, { 1: ALONE, 30: answer('all') }, { before })).started, `16 ${STARTALL}`);
+});
+
+test('a stand-alone node waits only in a mutual pair, for the answer that its instance writes', async (t) => {
+  const before = (dir: string): void => {
+    for (const name of ['corosync.conf', '.members']) rmSync(join(dir, 'etc/pve', name));
+  };
+  const env = { [PAIR_VARIABLE]: 'my state' };
+  const answered = (dir: string): void => {
+    before(dir);
+    systemNode(dir).answerHold(join(dir, 'my state'), 'all');
+  };
+  const boots = [
+    await boot(t, {}, { before }),
+    await boot(t, {}, { before, env }),
+    await boot(t, { 30: answer('all', { dir: 'my state' }) }, { before, env }),
+    await boot(t, {}, { before: answered, env }),
+  ];
+  assert.deepEqual(
+    boots.map(({ second }) => second),
+    [0, 180, 30, 0],
+  );
+});
+
+test('the hold reads the list that the program writes, and the program sees its end', async (t) => {
+  const before = (dir: string): void => {
+    assert.equal(systemNode(dir).isHolding(), true);
+    systemNode(dir).answerHold(join(dir, 'var/lib/proxwarden'), { vmids: [102, 104], at: 1.5 });
+  };
+  const { started, dir } = await boot(t, { 1: ALONE }, { before });
+  assert.deepEqual([started, systemNode(dir).isHolding()], [`16 ${STARTALL}102,104`, false]);
+});
+
+test('a hold without the boot rule is not answered, starts its guests as before, and counts as outdated', async (t) => {
+  const hold = readFileSync('test/integration/state/read-back/6b7da8f78/proxwarden-boot-hold.conf', 'utf8');
+  assert.equal((await boot(t, { 1: ALONE }, { hold })).second, 16);
+  const { dir, order, file } = clusterNode(t);
+  await order('install-hold');
+  writeFileSync(file, hold);
+  const output = `${HOLD_INSTALLED}\n${HOLD_OUTDATED}`;
+  assert.deepEqual(
+    [systemNode(dir).isHolding(), await order('greet')],
+    [false, { kind: 'ended', exitCode: 0, output }],
+  );
 });
 
 const MARKER = `.${MARKER_PREFIX}${hostname().split('.')[0] ?? ''}`;
@@ -81,7 +214,11 @@ const MARKED = `touch quorate .${LONE_RECORD}; printf peer >${MARKER}; ${member(
 
 for (const [title, events, second] of [
   ['a marker holds until the peer removes it', { 1: MARKED, 90: `rm ${MARKER}` }, 90],
-  ['a marker does not hold while the peer is offline', { 1: MARKED, 2: member('peer', 0) }, 16],
+  [
+    'a marker does not hold while the peer is offline',
+    { 1: MARKED, 2: `${member('peer', 0)}; ${answer('all')}` },
+    17,
+  ],
   ['a marker does not hold for another node', { 1: MARKED, 2: member('new-peer', 1) }, 16],
   ['a marker does not hold after an uninstall', { 1: MARKED, 40: `rm .${LONE_RECORD}` }, 40],
   [
@@ -115,7 +252,6 @@ test('a root shell installs, finds and removes the hold, and the stock ExecStart
     [quiet, quiet, quiet],
   );
   assert.deepEqual(await order('greet'), { ...quiet, output: HOLD_INSTALLED });
-  assert.equal(systemNode(dir).hasCurrentHold(), true);
   // An empty assignment would clear the list.
   assert.match(readFileSync(file, 'utf8'), /^\[Service\]\nExecStartPre=-\S.*\n$/);
   assert.deepEqual([await order('remove-hold'), await order('greet')], [quiet, quiet]);

@@ -51,12 +51,16 @@ export class BootRule {
     });
   }
 
-  /** A cluster knows all copies once it has quorum. A stand-alone node must be able to ask the others. */
+  /**
+   * A cluster knows all copies once a majority of its nodes has quorum. A stand-alone node must be able to ask the others.
+   * random/boots judges the nodes that depend on a witness.
+   */
   #isSafe(node: string): boolean {
-    return this.#stage.labs.all.every((lab) =>
-      lab
-        .nodeStatus()
-        .some((n) => (n.name === node || !lab.hasNode(node)) && n.api && n.quorate && n.network === 'up'),
-    );
+    return this.#stage.labs.all.every((lab) => {
+      const nodes = lab.nodeStatus();
+      const ready = nodes.filter((n) => n.api && n.quorate && n.network === 'up');
+      const hasMajority = 2 * nodes.filter((n) => n.quorate && n.power === 'on').length > nodes.length;
+      return lab.hasNode(node) ? hasMajority && ready.some(({ name }) => name === node) : ready.length > 0;
+    });
   }
 }

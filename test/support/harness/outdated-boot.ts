@@ -1,6 +1,6 @@
 /**
- * The one known risk of invariant 1: a node that missed a failover boots first and starts the original. ProxWarden can't prevent
- * that, so the invariant checks accept it until ProxWarden has had two undisturbed polls.
+ * The risk of an owner who declines the boot hold: a node that missed a failover boots first and starts the original. ProxWarden
+ * can't prevent that, so the invariant checks accept it until ProxWarden has had two undisturbed polls.
  */
 
 import type { Violation } from '../../../lib/lab/types.ts';

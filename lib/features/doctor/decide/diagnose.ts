@@ -257,9 +257,10 @@ function storageSummary({ view, facts }: ClusterContext, id: string): string {
 function guestSummary(
   cluster: ClusterContext,
   context: ClusterContext['containers'][number],
-  { clusters, facts }: DoctorContext,
+  { inventory, clusters, facts }: DoctorContext,
 ): string {
   const { guest, at, choice, detail, isProtected } = context;
+  const isPaired = cluster.config.pair !== undefined || inventory.mutual !== undefined;
   const where = at === null ? 'not found' : copyName(at, guest.cluster);
   if (!isProtected) return `${where}, observed only`;
   const places = clusters
@@ -281,9 +282,9 @@ function guestSummary(
       ? []
       : [
           exposureText(
-            splitBrainExposures(guest, at, cluster.view, detail?.onboot, cluster.config.pair !== undefined),
+            splitBrainExposures(guest, at, cluster.view, detail?.onboot, isPaired),
             at.node,
-            hasBootRisk(cluster, context),
+            hasBootRisk(cluster, context, facts.state),
           ),
         ]),
   ].join(', ');

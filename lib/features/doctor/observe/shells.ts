@@ -1,6 +1,6 @@
 /** Tests whether ProxWarden can open a root shell on the nodes. Only the shell's greeting is exchanged. */
 
-import { HOLD_INSTALLED } from '../../../model/cluster/boot-hold.ts';
+import { HOLD_INSTALLED, HOLD_OUTDATED } from '../../../model/cluster/boot-hold.ts';
 import { QDEVICE_STOPPED_MARKER } from '../../../model/cluster/two-node.ts';
 import type { Cluster } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';
@@ -36,7 +36,12 @@ export async function checkRootShells({
             hint: null,
             twoNode: result.exitCode === 0 && result.output.includes('two_node: 1'),
             isDeaf: result.exitCode === 0 && result.output.includes(QDEVICE_STOPPED_MARKER),
-            ...(result.exitCode === 0 ? { hasHold: result.output.includes(HOLD_INSTALLED) } : {}),
+            ...(result.exitCode === 0
+              ? {
+                  hasHold: result.output.includes(HOLD_INSTALLED),
+                  isHoldOutdated: result.output.includes(HOLD_OUTDATED),
+                }
+              : {}),
           };
         case 'not-sent':
         case 'unknown':

@@ -1,6 +1,7 @@
 /** Installs and removes the boot hold: through the root shell where there is one, else as a command to paste. */
 
 import type { Invocation } from '../../../cli/command.ts';
+import { printErr } from '../../../cli/terminal/print.ts';
 import { installHoldCommand, removeHoldCommand } from '../../../model/cluster/boot-hold.ts';
 import type { Cluster } from '../../../model/inventory/inventory.ts';
 import type { PveReads } from '../../../pve/api.ts';
@@ -16,7 +17,7 @@ export interface BootHoldResult {
   readonly command: string;
 }
 
-/** Changes every node of the cluster. A stand-alone node needs no hold, and gets none. Throws PveError. */
+/** Changes every node of the cluster. A stand-alone node gets none here (install/pair-hold.ts). Throws PveError. */
 export async function changeBootHold(
   kind: 'install-hold' | 'remove-hold',
   { name, shell }: Cluster,
@@ -45,6 +46,44 @@ export async function changeBootHold(
     left: results.flatMap(({ node, isDone, why }) => (isDone ? [] : [{ node, why }])),
     command: kind === 'install-hold' ? installHoldCommand() : removeHoldCommand(),
   };
+}
+
+/**
+ * Why the holds must outlast this host's use of the cluster; null: nothing else needs them. `otherTokens`: those of
+ * ProxWarden's user that remain. Throws PveError.
+ */
+export async function whyHoldsStay(
+  api: Pick<PveReads, 'resources'>,
+  otherTokens: readonly string[],
+  { signal }: Invocation,
+): Promise<string | null> {
+  if (otherTokens.length > 0) return `another ProxWarden host may use the token ${listed(otherTokens)}`;
+  const { sentinels } = await api.resources({ signal });
+  return sentinels.length === 0 ? null : 'sentinels still keep the watchdogs armed';
+}
+
+/** Removes the holds, unless `whyKept`, and prints the command for those that remain. Returns the nodes that are done. */
+export async function removeBootHolds(
+  cluster: Cluster,
+  api: Pick<PveReads, 'endpoints' | 'endpointView'>,
+  invocation: Invocation,
+  whyKept: string | null,
+): Promise<readonly string[]> {
+  const { io } = invocation;
+  const change = await changeBootHold(
+    'remove-hold',
+    whyKept === null ? cluster : { ...cluster, shell: null },
+    api,
+    invocation,
+  );
+  if (change.left.length === 0) return change.done;
+  const purpose =
+    whyKept === null
+      ? 'To remove the boot hold, if it is installed'
+      : `The boot hold stays, because ${whyKept}. To remove it later`;
+  for (const line of manualStepLines(change, purpose)) printErr(io, line);
+  io.err(change.command);
+  return change.done;
 }
 
 /** Explains the command that is left to an operator. The caller prints the command itself, on one unbroken line. */

@@ -4,22 +4,25 @@ import { existsSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Invocation } from '../../../cli/command.ts';
 import type { CommonArgs } from '../../../cli/locate/directories.ts';
+import { connectCluster } from '../../../cli/open/connect.ts';
 import { settleWithoutSession } from '../../../cli/open/local-record.ts';
 import { withSession, type Session } from '../../../cli/session.ts';
 import { printErr, printWarnings } from '../../../cli/terminal/print.ts';
 import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
+import { readText } from '../../../state/directory/durable.ts';
 import { hasQuorum } from '../../../state/directory/members.ts';
 import { installedNodes, unregisterNode } from '../../../state/installed-nodes.ts';
 import { removeBlock } from '../../../state/on-nodes/datacenter-notes.ts';
 import { removeMarker } from '../../../state/on-nodes/lone-record.ts';
 import { openState } from '../../../state/store.ts';
 import { isClusterFsRunning, LOCAL_COPY, SHARED_CONFIG } from '../../../system/shared-files.ts';
-import { isOnClusterFs } from '../../../util/cluster-files.ts';
+import { CLUSTER_FS, isOnClusterFs } from '../../../util/cluster-files.ts';
 import { BlockedError } from '../../../util/errors.ts';
 import { listed } from '../../../util/text.ts';
 import { localCluster } from '../install/nodes/local-cluster.ts';
 import { ownCluster } from '../install/nodes/own-cluster.ts';
-import { changeBootHold, manualStepLines } from './boot-hold.ts';
+import { removeBootHolds, whyHoldsStay } from './boot-hold.ts';
+import { PROXWARDEN_USER } from './init/access/privileges.ts';
 import { localHostName } from './init/connect/local-node.ts';
 import { nameLeftovers, orWarn } from './leftovers.ts';
 
@@ -85,7 +88,7 @@ export async function cleanUpAfterLastService(args: CommonArgs, invocation: Invo
     withSession(args, invocation, { despiteBroken: true, quiet: true }, async (session) => {
       await nameLeftovers(session);
       if (!isSharedInventory(session.inventory.dir)) return;
-      await removeBootHolds(session);
+      await removeOwnHolds(session);
       printErr(
         io,
         `The inventory and its API token remain in ${SHARED_CONFIG}. \`proxwarden uninstall --cluster\` revokes the token; without ProxWarden, use Datacenter > Permissions.`,
@@ -94,15 +97,18 @@ export async function cleanUpAfterLastService(args: CommonArgs, invocation: Invo
   );
 }
 
-async function removeBootHolds({ inventory, apis, invocation }: Session): Promise<void> {
-  const { io } = invocation;
+async function removeOwnHolds({ inventory, invocation }: Session): Promise<void> {
   const local = localCluster();
   const cluster = local === null ? undefined : ownCluster(inventory, local);
-  const api = apis.get(cluster?.name ?? '');
-  if (cluster === undefined || api === undefined) return;
-  const change = await changeBootHold('remove-hold', cluster, api, invocation);
-  if (change.done.length > 0) printErr(io, `Removed the boot hold on ${listed(change.done)}.`);
-  if (change.left.length === 0) return;
-  for (const line of manualStepLines(change, 'To remove the boot hold')) printErr(io, line);
-  io.err(change.command);
+  if (cluster === undefined) return;
+  const { api, tokenId } = await connectCluster(cluster, invocation);
+  try {
+    // No token may list the tokens of its user.
+    const tokens = (readText(`${CLUSTER_FS}/user.cfg`) ?? '').match(/(?<=^token:)[^:]+/gm) ?? [];
+    const others = tokens.filter((id) => id !== tokenId && id.startsWith(`${PROXWARDEN_USER}!`));
+    const done = await removeBootHolds(cluster, api, invocation, await whyHoldsStay(api, others, invocation));
+    if (done.length > 0) printErr(invocation.io, `Removed the boot hold on ${listed(done)}.`);
+  } finally {
+    await api.close();
+  }
 }

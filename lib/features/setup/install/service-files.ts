@@ -250,7 +250,7 @@ PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 }
 
 /** Quotes a word for a unit file, and escapes `%` so that it is not read as a specifier. */
-function systemdQuote(word: string): string {
+export function systemdQuote(word: string): string {
   const plain = word.replaceAll('%', '%%');
   return /\s/.test(plain) ? `"${plain}"` : plain;
 }

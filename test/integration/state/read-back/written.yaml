@@ -170,3 +170,4 @@
 'notes: it has the addresses of home, so disconnect it before you start it, with `qm set * --delete net*` on pve* (*).': vm-restored-manually
 'start: hooks after': start-fails-everywhere
 'reconcile: hooks after': copy-never-answers
+'failover: undo: mark': autostart-back-in-time

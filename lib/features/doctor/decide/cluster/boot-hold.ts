@@ -1,5 +1,8 @@
 /** States the risk that a node boots with outdated configs and starts originals, and offers the boot hold. Pure. */
 
+import { ANSWER_SECONDS } from '../../../../model/cluster/boot-hold.ts';
+import type { State } from '../../../../model/state/state.ts';
+import { installedNodes } from '../../../../state/installed-nodes.ts';
 import { listed } from '../../../../util/text.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, FindingId, Subject } from '../facts.ts';
@@ -10,18 +13,19 @@ export const BOOT_RISKS: readonly FindingId[] = ['boot-hold-missing', 'boot-hold
 const RISK =
   'a node that missed a failover and boots before the others would start its originals while their copies run (split-brain)';
 
-export function checkBootHold({ clusters }: DoctorContext): DoctorFinding[] {
+export function checkBootHold({ clusters, facts }: DoctorContext): DoctorFinding[] {
   return clusters.flatMap((cluster) =>
     cluster.containers.some((context) => startsAtBoot(cluster, context))
-      ? [...checkMissingHold(cluster), ...checkQDeviceBoot(cluster)]
+      ? [...checkMissingHold(cluster), ...checkQDeviceBoot(cluster, facts.state)]
       : [],
   );
 }
 
 /** Whether the guest's original can start beside its copy when its node boots with outdated configs. */
-export function hasBootRisk(cluster: ClusterContext, context: GuestContext): boolean {
+export function hasBootRisk(cluster: ClusterContext, context: GuestContext, state: State): boolean {
   return (
-    startsAtBoot(cluster, context) && (hasQDevice(cluster) || hasBootHold(cluster, context.at?.node) !== true)
+    startsAtBoot(cluster, context) &&
+    (reliesOnHost(cluster, state) || hasBootHold(cluster, context.at?.node) !== true)
   );
 }
 
@@ -32,11 +36,17 @@ function startsAtBoot({ view }: ClusterContext, { isProtected, guest, detail }: 
 
 /** Undefined: not checked through a root shell. */
 function hasBootHold({ facts }: ClusterContext, node: string | undefined): boolean | undefined {
-  return facts.shells?.find((shell) => shell.node === node)?.hasHold;
+  const { hasHold, isHoldOutdated } = facts.shells?.find((shell) => shell.node === node) ?? {};
+  return isHoldOutdated === true ? false : hasHold;
 }
 
-function hasQDevice({ facts: { qdevice } }: ClusterContext): boolean {
-  return qdevice !== null && qdevice !== 'unread';
+/** Whether a node can get quorum alone, and has no ProxWarden that would ask a witness. */
+function reliesOnHost({ facts: { qdevice }, view }: ClusterContext, state: State): boolean {
+  return (
+    qdevice !== null &&
+    qdevice !== 'unread' &&
+    view?.nodes.some(({ name }) => !installedNodes(state).includes(name)) === true
+  );
 }
 
 function checkMissingHold(cluster: ClusterContext): DoctorFinding[] {
@@ -51,7 +61,7 @@ function checkMissingHold(cluster: ClusterContext): DoctorFinding[] {
       finding(
         'boot-hold-missing',
         clusterSubject(cluster),
-        `the boot hold is not installed on ${listed(missing)}: ${RISK}`,
+        `the boot hold is missing or outdated on ${listed(missing)}: ${RISK}`,
         'install it through the root shell:',
         [command],
       ),
@@ -69,14 +79,14 @@ function checkMissingHold(cluster: ClusterContext): DoctorFinding[] {
   return found;
 }
 
-function checkQDeviceBoot(cluster: ClusterContext): DoctorFinding[] {
-  if (!hasQDevice(cluster)) return [];
+function checkQDeviceBoot(cluster: ClusterContext, state: State): DoctorFinding[] {
+  if (!reliesOnHost(cluster, state)) return [];
   return [
     finding(
       'boot-qdevice',
       clusterSubject(cluster),
-      'with the QDevice, a node that missed a failover can reach quorum alone and start its originals with old data. The boot hold does not prevent that',
-      'keep a failed node powered off unless the other node is online',
+      `with the QDevice, a node that missed a failover can reach quorum alone. Its boot hold then gives this host ${ANSWER_SECONDS / 60} min to block the originals. If this host is down too, they start with old data`,
+      'install ProxWarden on the nodes (docs/install.md), or power a failed node on only while this host or the other node is online',
     ),
   ];
 }

@@ -1,6 +1,7 @@
 /** States what each way of starting a guest after a boot costs in a mutual pair. Pure. */
 
 import { KEEP_ONBOOT } from '../../../../decide/remedies/safeguards.ts';
+import { ANSWER_SECONDS } from '../../../../model/cluster/boot-hold.ts';
 import { mainTargets } from '../../../../model/inventory/notify.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatDuration } from '../../../../util/units.ts';
@@ -50,7 +51,7 @@ export function checkMutualBoot(context: DoctorContext): DoctorFinding[] {
         finding(
           'boot-runs-twice',
           about,
-          `Proxmox VE starts ${names} at every boot (onboot=1, returnRisk: accepted). When a failed node returns after a failover, two copies run (split-brain) until the nodes reach each other, and for up to about ${reaction} longer`,
+          `after a boot, the boot hold lets ${names} wait at most ${ANSWER_SECONDS / 60} min for the other node (onboot=1, returnRisk: accepted). If a failed node boots after a failover, and cannot reach the other one in that time, two copies run (split-brain) until it does, and for up to about ${reaction} longer`,
           'set failover.autostart: proxwarden for every guest that the network can do without',
         ),
     ],

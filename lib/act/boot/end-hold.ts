@@ -1,4 +1,4 @@
-/** Ends a boot hold that waits for a peer on which ProxWarden does not run. */
+/** Ends a boot hold at an operator's request. It waits for a witness, or for a peer on which ProxWarden does not run. */
 
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { twoNodesOf } from '../../decide/two-nodes/lone-node.ts';
@@ -9,8 +9,10 @@ import { BlockedError, orUnknown } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
 import { observeGuestsFresh } from '../operation/observe-fresh.ts';
-import { heldSince } from './marker-rule.ts';
-import { recordNewerCopies } from './newer-copies.ts';
+import { heldSince } from '../two-nodes/marker-rule.ts';
+import { recordNewerCopies } from '../two-nodes/newer-copies.ts';
+import { applyBootRule, askWitness, type BootResult } from './answer-hold.ts';
+import { heldMinority } from './held-node.ts';
 
 /**
  * First turns onboot off for each guest of this node that runs on the peer, has a backup of a newer copy, or responds
@@ -22,12 +24,17 @@ export async function endHold(
   { dryRun }: { readonly dryRun: boolean },
 ): Promise<string[]> {
   const { inventory, apis, state, runtime, signal } = context;
+  const minority = heldMinority(context);
+  if (minority !== null)
+    return dryRun
+      ? [wouldEnd(minority.node)]
+      : [...(await answerHoldNow(context, true)).blocked, hasEnded(minority.node)];
   const isHeld = (await heldSince(state.dir, runtime)) !== null;
   const nodes = isHeld ? twoNodesOf(state.read(), readMembership().node) : null;
   const api = apis.get(nodes?.cluster ?? '');
   if (nodes === null || api === undefined) return ['no boot hold on this host is waiting for another node'];
   const { cluster, node, other } = nodes;
-  if (dryRun) return [`would keep superseded guests stopped, and end the boot hold of ${node}`];
+  if (dryRun) return [wouldEnd(node)];
   const unlisted = await recordNewerCopies(context, nodes);
   const guests = Object.values(inventory.guests);
   const { clusters, probes } = await observeGuestsFresh(context, guests, { backups: false });
@@ -53,5 +60,31 @@ export async function endHold(
     }
   }
   removeMarker(node);
-  return [...lines, `the boot hold has ended, and ${node} starts its remaining guests`];
+  return [...lines, hasEnded(node)];
+}
+
+const wouldEnd = (node: string): string =>
+  `would keep superseded guests stopped, and end the boot hold of ${node}`;
+const hasEnded = (node: string): string => `the boot hold has ended, and ${node} starts its remaining guests`;
+
+/**
+ * Polls, and applies the boot rule. `isAnswered`: an operator has ruled out the failovers that no witness shows. Throws
+ * BlockedError if the hold continues in spite of that, or cannot be answered.
+ */
+export async function answerHoldNow(context: ActContext, isAnswered: boolean): Promise<BootResult> {
+  const search = await askWitness(context);
+  const observation = await observeGuestsFresh(context, Object.values(context.inventory.guests), {
+    backups: false,
+  });
+  const result = await applyBootRule(context, observation, search, isAnswered);
+  const why = result.hasAnswered
+    ? isAnswered
+      ? result.held[0]?.why
+      : undefined
+    : 'the guests cannot be listed';
+  if (why !== undefined)
+    throw new BlockedError(`the boot hold continues, because ${why}`, {
+      hint: 'run `systemctl restart pveproxy pvedaemon`, then repeat the command',
+    });
+  return result;
 }

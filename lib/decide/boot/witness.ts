@@ -1,0 +1,60 @@
+/** Decides whether a witness rules out that a guest was failed over while its node was off. Pure. */
+
+import { nodeKey } from '../../model/cluster/node-key.ts';
+import type { BackupView } from '../../model/cluster/storage.ts';
+import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
+import type { Target } from '../../model/inventory/inventory.ts';
+import type { Situation } from '../../model/situation.ts';
+import { listed } from '../../util/text.ts';
+import { peerClaim } from '../copies/peer-claim.ts';
+import type { DueCopy } from './boot-rule.ts';
+
+/** What the backup storages have shown to a node of a cluster. */
+export interface StorageWitness {
+  /** The members that the node does not see. */
+  readonly absent: readonly string[];
+  readonly backups: readonly BackupView[];
+  readonly unlisted: readonly string[];
+  /** Why backups that may be of a newer copy could not be read. */
+  readonly unread: readonly string[];
+  /** The storages that do not take a mark. */
+  readonly refusing: readonly string[];
+}
+
+/** Null: the guest's backup storages would show a failover. */
+export function doubtInCluster(
+  { observation, state }: Situation,
+  { absent, backups, unlisted, unread, refusing }: StorageWitness,
+  { guest, copy: { cluster, node } }: DueCopy,
+): string | null {
+  const storages = backupStoragesIn(guest, cluster);
+  const views = observation.clusters[cluster]?.storages ?? [];
+  if (unread[0] !== undefined) return unread[0];
+  const shared = storages.filter((name) => views.every(({ storage, shared: is }) => storage !== name || is));
+  // A directory whose mount is missing lists no backup.
+  const silent = shared.filter(
+    (name) => unlisted.includes(name) || !backups.some(({ storage }) => storage === name),
+  );
+  if (silent.length > 0) return `the backups on ${listed(silent)} cannot be listed`;
+  const blind = storages.find((name) => !shared.includes(name) || refusing.includes(name));
+  // The absent nodes had left first. So they have no witness either, and would have asked the owner.
+  const lastMembers = state.ownNode?.quorum?.online;
+  if (blind === undefined || lastMembers?.every((member) => !absent.includes(member)) === true) return null;
+  return refusing.includes(blind)
+    ? `${blind} cannot be written`
+    : `${node} shares no backup storage with ${listed(absent)}`;
+}
+
+/** Null: the other node of a mutual pair shows that it has no newer copy and creates none, or is confirmed to be off. */
+export function doubtInPair(
+  { inventory, observation, state }: Situation,
+  { peer, bootedAt }: { readonly peer: Target; readonly bootedAt: number },
+  { guest, copies }: DueCopy,
+): string | null {
+  if (observation.clusters[peer.cluster]?.via == null)
+    return (state.fenceConfirmed[nodeKey(peer)]?.at ?? 0) >= bootedAt
+      ? null
+      : `${peer.node} does not respond`;
+  const isMoving = copies.pending.length > 0 || peerClaim({ inventory, guest, copies, observation }) !== null;
+  return isMoving || copies.problems.length > 0 ? `${peer.node} may be creating a newer copy` : null;
+}
