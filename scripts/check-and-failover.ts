@@ -71,8 +71,7 @@ async function runOnce(run: Run): Promise<RunResult> {
   const { session, options, operations } = run;
   if (options.dryRun) return resultOf(session, await poll(run, { count: false }), operations);
   if (session.upgrade !== null) return runWaiting(session, session.upgrade, options, uncopiedGuests);
-  if (session.isolation !== null && session.isolation !== 'upgrade')
-    return runIsolated(session, session.isolation, options, HOUSEKEEPING);
+  if (session.isolation !== null) return runIsolated(session, session.isolation, options, HOUSEKEEPING);
 
   await prepare(run);
   const counted = await resumeBeside(run, () => poll(run, { count: true }));

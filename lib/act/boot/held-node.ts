@@ -7,6 +7,7 @@ import type { Runtime } from '../../model/runtime.ts';
 import { readMembership } from '../../state/directory/members.ts';
 import { isSharedByNodes, openRecord } from '../../state/on-nodes/local-record.ts';
 import { lacksMajority, quorateMembers, type Members } from '../../state/on-nodes/lone-record.ts';
+import { hasEarlierFormat } from '../../state/store.ts';
 import { StateError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { hostBootTime } from '../two-nodes/marker-rule.ts';
@@ -14,10 +15,14 @@ import type { Minority } from '../two-nodes/newer-copies.ts';
 
 const SHARED_STATE = dirname(MARKER_PREFIX);
 
-/** Null: this is no node of a cluster whose hold needs an answer. */
+/**
+ * Null: this is no node of a cluster whose hold needs an answer. A node that has yet to convert the state also asks
+ * after its hold has ended, because its peer could repair no newer format.
+ */
 function askingMembers(stateDir: string, { localNode }: Runtime): Members | null {
-  const members = localNode?.isHolding() === true ? quorateMembers(stateDir) : null;
-  return members !== null && lacksMajority(members) ? members : null;
+  const members = localNode === undefined ? null : quorateMembers(stateDir);
+  if (members === null || !lacksMajority(members)) return null;
+  return localNode?.isHolding() === true || hasEarlierFormat(SHARED_STATE) ? members : null;
 }
 
 /** Null: this host is no such node. The session may be on the shared state, or on its local record. */

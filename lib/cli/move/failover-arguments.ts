@@ -18,7 +18,9 @@ import { UsageError } from '../arguments/usage-errors.ts';
 import { requesterOf, type RequesterArgs } from '../changes/user-name.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../locate/directories.ts';
+import { stateDir } from '../locate/directories.ts';
 import { brokenInventoryText } from '../open/open-inventory.ts';
+import { convertIfDue } from '../open/upgrade.ts';
 import { withSession, type Session } from '../session.ts';
 import { printWarnings, printResult } from '../terminal/print.ts';
 import type { ConfirmArgs } from './confirm-off.ts';
@@ -106,11 +108,12 @@ function sessionOptions(
 }
 
 /** Opens a second session, on the shared state that a node can write again after it has regained quorum. */
-export function withSharedSession(
+export async function withSharedSession(
   { args: given, invocation }: Session,
   args: Failover,
   work: (shared: Session) => Promise<ExitCode>,
 ): Promise<ExitCode> {
+  await convertIfDue(stateDir(given, invocation), invocation.runtime, { isCleared: true });
   return withSession(
     given,
     invocation,

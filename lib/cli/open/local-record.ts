@@ -26,7 +26,7 @@ import {
   saveRecord,
 } from '../../state/on-nodes/local-record.ts';
 import { quorateMembers } from '../../state/on-nodes/lone-record.ts';
-import { openState, type StateStore } from '../../state/store.ts';
+import { hasEarlierFormat, openState, type StateStore } from '../../state/store.ts';
 import { localCopyOf } from '../../system/shared-files.ts';
 import { asPast } from '../../tell/notify/at-delivery.ts';
 import type { Notice } from '../../tell/notify/notices.ts';
@@ -69,7 +69,10 @@ export async function findIsolation(dir: string, runtime: Runtime): Promise<Isol
 
 /** Brings into the shared state and the configs what only this node has. */
 export async function settleWithCluster(context: NodeContext): Promise<void> {
-  await withQuorum(context, () => mergeRecord(context.state, context.runtime));
+  await withQuorum(context, async () => {
+    // An upgraded node that waits writes no shared state, but still follows the marker rule.
+    if (!hasEarlierFormat(context.state.dir)) await mergeRecord(context.state, context.runtime);
+  });
   await withQuorum(context, () => followMarkerRule(context));
 }
 

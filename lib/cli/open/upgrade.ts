@@ -10,7 +10,7 @@ import type { UpgradeWait } from '../../model/state/upgrade-wait.ts';
 import { stateLocation } from '../../state/directory/location.ts';
 import { readMembership } from '../../state/directory/members.ts';
 import { installedNodes, lastPollOn } from '../../state/installed-nodes.ts';
-import { isSharedByNodes, recordDir } from '../../state/on-nodes/local-record.ts';
+import { isolationOf, isSharedByNodes, recordDir } from '../../state/on-nodes/local-record.ts';
 import { upgradedNodes, upgradeWaitFile } from '../../state/on-nodes/upgrade.ts';
 import { hasEarlierFormat, openState } from '../../state/store.ts';
 import { StateError } from '../../util/errors.ts';
@@ -59,18 +59,23 @@ function readRecord(local: string, runtime: Runtime): State | null {
 }
 
 /**
- * Does nothing while there is an obstacle, or this node is isolated. `isCleared`: an operator has ended the node's boot
- * hold, so only the older nodes count.
+ * Does nothing while there is an obstacle, or this node is isolated. `isCleared`: an operator has cleared this node's
+ * boot, so only the older nodes count. Returns whether it has converted the state.
  */
-export async function convertIfDue(dir: string, runtime: Runtime, { isCleared = false } = {}): Promise<void> {
-  if (!awaitsConversion(dir)) return;
+export async function convertIfDue(
+  dir: string,
+  runtime: Runtime,
+  { isCleared = false } = {},
+): Promise<boolean> {
+  if (!awaitsConversion(dir) || isolationOf(dir) !== null) return false;
   const obstacle = findUpgradeObstacle(dir, runtime);
-  if (obstacle?.kind === 'older-nodes') return;
-  if (!isCleared && (obstacle !== null || (await findIsolation(dir, runtime)) !== null)) return;
+  if (obstacle?.kind === 'older-nodes') return false;
+  if (!isCleared && (obstacle !== null || (await findIsolation(dir, runtime)) !== null)) return false;
   const shared = openState(dir, runtime, { mayConvert: true });
   await shared.update((state) => {
     const others = upgradedNodes(shared.dir, state).filter((node) => node !== readMembership().node);
     for (const [node, release] of Object.entries(state.releases ?? {}))
       if (others.includes(node)) release.format = STATE_FORMAT;
   });
+  return true;
 }

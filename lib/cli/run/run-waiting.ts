@@ -1,7 +1,7 @@
 /** A run on an upgraded node that may not convert the shared state yet. It polls on its local record, and acts on no guest. */
 
 import { checkGuests, resultOf, type RunOptions, type RunResult } from '../../act/check-and-failover.ts';
-import { followMarkerRule, hostBootTime } from '../../act/two-nodes/marker-rule.ts';
+import { hostBootTime } from '../../act/two-nodes/marker-rule.ts';
 import type { State } from '../../model/state/state.ts';
 import type { UpgradeWait } from '../../model/state/upgrade-wait.ts';
 import { readMembership } from '../../state/directory/members.ts';
@@ -19,7 +19,7 @@ import { reconcileAlerts } from '../../tell/notify/reconcile-alerts.ts';
 import { sendOnlyAlert } from '../../tell/notify/send-alerts.ts';
 import { outdatedNodeAlert, unfinishedUpgradeAlert } from '../../tell/notify/upgrade-alerts.ts';
 import { stateDir } from '../locate/directories.ts';
-import { copySharedFiles } from '../open/local-record.ts';
+import { copySharedFiles, markLoneQuorum } from '../open/local-record.ts';
 import type { UpgradeObstacle } from '../open/upgrade.ts';
 import type { Session } from '../session.ts';
 
@@ -32,12 +32,12 @@ export async function runWaiting(
   options: RunOptions,
   findUncopied: FindUncopied,
 ): Promise<RunResult> {
-  const { runtime, reporter, args, invocation } = session;
+  const { runtime, args, invocation } = session;
   const shared = openState(stateDir(args, invocation), runtime);
   const { node, online } = readMembership();
   const startedAt = runtime.clock.now();
   markUpgraded(shared.dir, shared.read(), node);
-  await followMarkerRule({ runtime, reporter, state: shared });
+  await markLoneQuorum(shared.dir, session);
   const poll = { ...(await checkGuests(session, options, false)), decisions: [], findings: [] };
   const result = resultOf(session, poll, { outcomes: [], failures: [] });
   const reporting = ({ text, next }: Alert, errors: readonly string[] = []): RunResult => ({

@@ -16,6 +16,6 @@ export const OwnNode = z.object({
 
 /**
  * Why a node does not write the shared state. `boot-hold`: its peer has yet to repair the configs. `no-witness`: it has
- * booted without a majority of the nodes, and may have missed a failover.
+ * booted without a majority of the nodes, and may have missed a failover. `upgrade`: it may not convert that state yet.
  */
-export type Isolation = 'no-quorum' | 'no-cluster-fs' | 'boot-hold' | 'no-witness';
+export type Isolation = 'no-quorum' | 'no-cluster-fs' | 'boot-hold' | 'no-witness' | 'upgrade';

@@ -10,7 +10,6 @@
 import pLimit from 'p-limit';
 import type { ProbeResult } from '../../model/cluster/observation.ts';
 import type { ProbeSpec } from '../../model/inventory/probe.ts';
-import type { ProbeConcurrency } from '../../model/runtime.ts';
 import { abortReason, type Clock } from '../../util/clock.ts';
 import { addTo } from '../../util/lists.ts';
 
@@ -18,6 +17,14 @@ export interface KeyedProbe {
   /** The owner of the check: a guest's name, or a cluster's canaries. */
   readonly key: string;
   readonly spec: ProbeSpec;
+}
+
+/** How many checks of each kind run concurrently: tcp, http and dns are `sockets`. */
+interface ProbeConcurrency {
+  /** Counts only recently started checks; one that hangs frees its slot. */
+  readonly sockets: number;
+  readonly pings: number;
+  readonly execs: number;
 }
 
 const DEFAULT_SLOTS: ProbeConcurrency = { sockets: 256, pings: 64, execs: 16 };

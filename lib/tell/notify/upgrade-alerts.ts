@@ -1,15 +1,21 @@
-/** The alerts of an upgraded node that may not convert the shared state yet. Pure. */
+/** The alerts and steps of an upgrade that has not reached all nodes. Pure. */
 
 import type { TwoNodes } from '../../decide/two-nodes/lone-node.ts';
+import type { State } from '../../model/state/state.ts';
+import { nodesToUpgrade } from '../../state/installed-nodes.ts';
 import { listed } from '../../util/text.ts';
 import { DAY_MS, HOUR_MS } from '../../util/units.ts';
 import type { Alert } from './notices.ts';
 
 const LIST_MAX = 30;
 
-/** The step for an older node. `upgraded`: a node that has the new release. */
-export function upgradeStep(upgraded: string): string {
+function upgradeStep(upgraded: string): string {
   return `run \`proxwarden install --all-nodes\` on ${upgraded}`;
+}
+
+/** Null: `node` can read the state. `upgraded`: a node that has the new release. */
+export function stepForOlderNode(state: State, node: string, upgraded = 'an upgraded node'): string | null {
+  return nodesToUpgrade(state).includes(node) ? `to upgrade ${node}, ${upgradeStep(upgraded)}` : null;
 }
 
 interface Unfinished {

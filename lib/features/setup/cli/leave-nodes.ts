@@ -14,7 +14,7 @@ import { hasQuorum } from '../../../state/directory/members.ts';
 import { installedNodes, unregisterNode } from '../../../state/installed-nodes.ts';
 import { removeBlock } from '../../../state/on-nodes/datacenter-notes.ts';
 import { removeMarker } from '../../../state/on-nodes/lone-record.ts';
-import { openState } from '../../../state/store.ts';
+import { hasEarlierFormat, openState } from '../../../state/store.ts';
 import { isClusterFsRunning, LOCAL_COPY, SHARED_CONFIG } from '../../../system/shared-files.ts';
 import { CLUSTER_FS, isOnClusterFs } from '../../../util/cluster-files.ts';
 import { BlockedError } from '../../../util/errors.ts';
@@ -38,12 +38,13 @@ export function otherInstalledNodes(state: string, { runtime }: Invocation): str
   );
 }
 
-/** Without quorum that is unknown, so it throws BlockedError, or returns false if forced. */
+/** If this node cannot leave, it throws BlockedError, or returns false if forced. */
 export function isLastNode(state: string, force: boolean, invocation: Invocation): boolean {
-  if (isWritable()) return otherInstalledNodes(state, invocation).length === 0;
+  const obstacle = obstacleToLeave(state, invocation);
+  if (obstacle === null) return otherInstalledNodes(state, invocation).length === 0;
   if (force) return false;
-  throw new BlockedError('the service was not removed, because this node has no quorum', {
-    hint: 'try again with quorum, or run `proxwarden uninstall --force`',
+  throw new BlockedError(`the service was not removed, because ${obstacle.why}`, {
+    hint: `try again ${obstacle.when}, or run \`proxwarden uninstall --force\``,
   });
 }
 
@@ -56,9 +57,10 @@ export async function leaveNodes(state: string, invocation: Invocation): Promise
   await settleWithoutSession(state, invocation);
   // It contains copies of the secrets. Without it, the boot hold ignores a marker.
   rmSync(dirname(LOCAL_COPY), { recursive: true, force: true });
-  if (!isWritable()) {
+  const obstacle = obstacleToLeave(state, invocation);
+  if (obstacle !== null) {
     printWarnings(io, [
-      'the cluster still expects polls from this node; run `proxwarden uninstall` again with quorum',
+      `the cluster still expects polls from this node; run \`proxwarden uninstall\` again ${obstacle.when}`,
     ]);
     return false;
   }
@@ -78,8 +80,12 @@ export async function leaveNodes(state: string, invocation: Invocation): Promise
   return remaining.length === 0;
 }
 
-function isWritable(): boolean {
-  return isClusterFsRunning() && hasQuorum();
+/** Null: this node can write the shared state. */
+function obstacleToLeave(state: string, invocation: Invocation): { why: string; when: string } | null {
+  if (!isClusterFsRunning() || !hasQuorum()) return { why: 'this node has no quorum', when: 'with quorum' };
+  return hasEarlierFormat(state) && otherInstalledNodes(state, invocation).length > 0
+    ? { why: 'an upgrade is unfinished', when: 'after `proxwarden install --all-nodes`' }
+    : null;
 }
 
 export async function cleanUpAfterLastService(args: CommonArgs, invocation: Invocation): Promise<void> {
