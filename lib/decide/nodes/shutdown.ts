@@ -49,11 +49,19 @@ function nodeStop(state: ShutdownState, view: ClusterView, node: string, now: nu
   const isOnline = seen?.apiAnswers === true;
   // A node that hangs in its shutdown has stopped its API, but may stay in the cluster and respond to ping.
   const isGone = !isOnline && (seen?.online === false || seen?.apiAnswers === false);
-  const down = isGone && (state.lastSeenOnline[place] ?? -Infinity) <= goneBy(stop);
-  const downAt = stop.downAt ?? (down ? now : null);
-  const started = tasks.some((t) => t.type === 'startall' && t.startedAt > stop.startedAt);
-  const backAt = stop.backAt ?? (started || (downAt !== null && isOnline) ? now : null);
-  return { ...stop, downAt, backAt };
+  const backAt =
+    stop.backAt ?? (hasBootedSince(stop, view, node) || (stop.downAt !== null && isOnline) ? now : null);
+  const down = isGone && backAt === null && (state.lastSeenOnline[place] ?? -Infinity) <= goneBy(stop);
+  return { ...stop, downAt: stop.downAt ?? (down ? now : null), backAt };
+}
+
+/** Tasks are read only while a guest fails, so the `startall` may never be seen. The uptime shows the boot too. */
+function hasBootedSince({ startedAt, seenAt }: NodeStop, view: ClusterView, node: string): boolean {
+  const { powerTasks = [], nodes, at } = view;
+  if (powerTasks.some((t) => t.node === node && t.type === 'startall' && t.startedAt > startedAt))
+    return true;
+  const uptime = nodes.find(({ name }) => name === node)?.uptimeSeconds ?? Infinity;
+  return apiResponds(view, node) && at - uptime * 1000 > Math.min(startedAt, seenAt);
 }
 
 /** Records in the state when the view's nodes were stopped. */
@@ -130,6 +138,7 @@ export function wasShutDownManually(
   return (
     stop?.downAt != null &&
     Math.abs(stop.downAt - silentSince) <= GONE_WITHIN_MS &&
+    (stop.backAt ?? Infinity) > silentSince &&
     !isOfFence(state, place, stop)
   );
 }

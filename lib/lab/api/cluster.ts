@@ -159,8 +159,13 @@ function fingerprintOf(world: World, name: string): string {
 function clusterTasks({ world, caller, node: viewer }: Call): unknown {
   const online = world.nodes.onlineFor(viewer);
   const listed = new Map<string, number>();
+  // The list is in the memory of pmxcfs, so a node that has booted lacks those of absent nodes (Proxmox's source).
+  const { bootedAt } = world.nodes.get(viewer);
+  const isKnown = (node: string): boolean =>
+    online.has(node) || (world.nodes.get(node).silentSince ?? Infinity) >= bootedAt;
   return visibleTasks(world, caller)
     .filter((task) => {
+      if (!isKnown(task.node)) return false;
       // Each node keeps its running tasks, and 25 finished ones (Proxmox's source).
       if (world.tasks.isRunning(task)) return true;
       const count = (listed.get(task.node) ?? 0) + 1;
