@@ -1,8 +1,9 @@
 /** A message, and its adaptation to each service. Pure. */
 
-import { parseNodeKey } from '../../model/cluster/node-key.ts';
+import { nodeOfHost, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Item } from '../../model/items.ts';
 import { getOwn } from '../../util/lists.ts';
+import { listed } from '../../util/text.ts';
 import type { Notice } from './notices.ts';
 import type { Holds } from './notices.ts';
 
@@ -50,16 +51,15 @@ export function withHost(message: Message, host: string, runsOnAllNodes = false)
   // In a mutual pair, and without quorum, some commands name their node.
   if (!/`proxwarden [^`]*`(?! on )/.test(message.text)) return message;
   if (!runsOnAllNodes) return { ...message, text: `${message.text}\nRun proxwarden on ${host}.` };
-  const [failed] = (message.items ?? []).flatMap(({ remedies }) =>
+  const subjects = (message.items ?? []).flatMap(({ remedies }) =>
     remedies.flatMap((remedy) =>
       remedy.kind === 'power-off' || remedy.kind === 'fail-over' ? remedy.subject : [],
     ),
   );
-  if (failed === undefined) return message;
-  return {
-    ...message,
-    text: `${message.text}\nRun proxwarden on a node other than ${parseNodeKey(failed).node}.`,
-  };
+  const failed = [...new Set(subjects.map((subject) => parseNodeKey(subject).node))];
+  // A step that powers off the sender is about the nodes that still run, and the others are off.
+  if (failed.length === 0 || failed.includes(nodeOfHost(host))) return message;
+  return { ...message, text: `${message.text}\nRun proxwarden on a node other than ${listed(failed)}.` };
 }
 
 /** More would bury the first one, and exceed the rate limits of the services. */

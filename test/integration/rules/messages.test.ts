@@ -197,6 +197,14 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
         news(4, `News\n${isWrong ? 'Nothing to do' : 'This needs no action'}.`, EVENT),
       ),
   },
+  misdirected: {
+    'a command on a node that is off': (isWrong) =>
+      outage(tell(3, {}, { text: `An alarm\n→ Run \`pvesm status\` on pve${isWrong ? 1 : 2}.` })),
+    'a host that is off': (isWrong) =>
+      outage(tell(3, {}, { text: `${ALARM}\nRun proxwarden on pve${isWrong ? 1 : 2}.` })),
+    'the exclusion of the only node that is on': (isWrong) =>
+      outage(tell(3, {}, { text: `${ALARM}\nRun proxwarden on a node other than pve${isWrong ? 2 : 1}.` })),
+  },
   misleading: {
     'the wrong node in a title': (isWrong) =>
       failover(news(3, `${isWrong ? 'pve2' : 'pve1'} is down, with its guest web`, EVENT)),

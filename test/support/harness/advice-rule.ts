@@ -73,8 +73,8 @@ function repeatedSteps(hints: readonly string[]): string[] {
 }
 
 /** The nodes on which the text advises a command now. `its node` is that of the command's vmid. */
-function nodesAdvised(text: string, nodeOf: ReadonlyMap<string, string>): string[] {
-  const [now = ''] = text.split(/\b(?:power on|(?:[Ww]hen|[Oo]nce) \S+ is back|back online)\b/);
+export function nodesAdvised(text: string, nodeOf: ReadonlyMap<string, string>): string[] {
+  const [now = ''] = text.split(/\b(?:[Pp]ower on|(?:[Ww]hen|[Oo]nce) \S+ is back|back online)\b/);
   return [
     ...now.matchAll(
       /(?:\b[Oo]n (pve\d), run )?`(?:[a-z][\w-]+ \D*?(\d{3,})\b)?[^`]*`(?: on (pve\d|its node))?/g,

@@ -178,11 +178,17 @@ test('on all nodes, a command is not sent to the node that is to be powered off'
   const command = 'proxwarden failover --node pve1';
   const alert = { key: 'container web', container: 'web', text: '', next: `run \`${command}\`` } as const;
   const lastLine = (more: Partial<Alert>, runsOnAllNodes: boolean): string | undefined =>
-    withHost(composeMessage([ofAlert({ ...alert, ...more })], NOW), 'pve1', runsOnAllNodes).text.split(
+    withHost(composeMessage([ofAlert({ ...alert, ...more })], NOW), 'pve3', runsOnAllNodes).text.split(
       '\n',
     )[1];
   const remedies = [{ kind: 'fail-over', subject: 'home/pve1', command } as const];
   assert.equal(lastLine({ remedies }, true), 'Run proxwarden on a node other than pve1.');
+  const off = (node: string) => ({ kind: 'power-off', subject: `home/${node}` }) as const;
+  assert.equal(
+    lastLine({ remedies: [...remedies, off('pve1'), off('pve2')] }, true),
+    'Run proxwarden on a node other than pve1 and pve2.',
+  );
+  assert.equal(lastLine({ remedies: [off('pve2'), off('pve3')] }, true), undefined);
   assert.equal(lastLine({ next: 'run `proxwarden ack web`' }, true), undefined);
-  assert.equal(lastLine({ next: 'run `proxwarden ack web`' }, false), 'Run proxwarden on pve1.');
+  assert.equal(lastLine({ next: 'run `proxwarden ack web`' }, false), 'Run proxwarden on pve3.');
 });

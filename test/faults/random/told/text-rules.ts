@@ -2,6 +2,7 @@
 
 import type { Item } from '../../../../lib/model/items.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../../lib/util/units.ts';
+import { nodesAdvised } from '../../../support/harness/advice-rule.ts';
 import { isAlarm, meaningOf, openAlarms } from './conditions.ts';
 import { figuresIn, guestsIn, sectionsOf, type Figure } from './headlines.ts';
 import { stepsIn } from './reading.ts';
@@ -107,6 +108,22 @@ export function* misleading(trace: Trace): Found {
       const isStray = claims.length === 0 && nodes.length > 0 && named.some((node) => !nodes.includes(node));
       if (claims.includes(false) || isStray) yield [told.at, headline];
     }
+}
+
+/** No command is to be run on a node that is off, unless its step powers that node on first. */
+export function* misdirected(trace: Trace): Found {
+  for (const { at, text } of notifications(trace)) {
+    const truths = between(trace, at - LAG_MS, at + TICK_MS);
+    const isOff = (node: string): boolean =>
+      truths.length > 0 && truths.every((one) => has(one, 'off', node));
+    for (const line of text.split('\n')) {
+      const [, except, host] = /^Run proxwarden on (a node other than )?(.*)\.$/.exec(line) ?? [];
+      const hosts = trace.nodes.filter((node) => host?.includes(node) === (except === undefined));
+      const steps = line.trimStart().startsWith('→') ? nodesAdvised(line, new Map()) : [];
+      for (const node of [...hosts, ...steps].filter(isOff))
+        yield [at, `${node} is off, but the advice is: ${line}`];
+    }
+  }
 }
 
 /** By a sentence in the details: whether it can be true. `truths`: those of the time of which it speaks. */
