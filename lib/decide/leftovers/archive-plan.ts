@@ -1,7 +1,7 @@
 /** Decides whether an archive can take the place of an original that may contain unique data. Pure. */
 
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
-import { diskContent, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { diskContent, guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { ReplicationJob } from '../../model/cluster/replication.ts';
@@ -152,6 +152,29 @@ export function whyArchiveIsStale({
       !archive.config.mounts.some((saved) => saved.key === key && saved.source === source && saved.backup),
   );
   return added === undefined ? null : `the archive lacks ${added.key}`;
+}
+
+/** A restore keeps the format of its backup, and a storage without files has turned the copy's disks into raw ones. */
+export function diskFormatAdvice(
+  original: Copy,
+  { mounts }: ArchivedConfig,
+  successor: ArchivedConfig,
+): string[] {
+  const isQcow2 = ({ source }: { readonly source: string }): boolean => source.endsWith('.qcow2');
+  const commands = mounts
+    .filter(
+      (disk) =>
+        isQcow2(disk) &&
+        successor.mounts.some((each) => each.key === disk.key && each.backup && !isQcow2(each)),
+    )
+    .map(({ key, source }) =>
+      guestCommand(original, 'disk move', `${key} ${shellWord(storageOf(source))} --format qcow2 --delete 1`),
+    );
+  return commands.length === 0
+    ? []
+    : [
+        `its qcow2 disks return as raw ones; to use snapshots again, run \`${commands.join(' && ')}\` on ${original.node}`,
+      ];
 }
 
 /** A restore replaces the volumes, and with them the snapshots that a replication job continues from. */

@@ -23,6 +23,6 @@ export function isSaved(drive: string): boolean {
   return parseProperties(drive).get('backup') !== '0';
 }
 
-function formatOf(drive: string): string {
+export function formatOf(drive: string): string {
   return /\.(qcow2|vmdk)$/.exec(volumeIn(drive))?.[1] ?? 'raw';
 }

@@ -413,15 +413,20 @@ export class Storages {
     storage: StorageSpec,
     node: string,
     vmid: number,
-    { kind, sizeMiB }: { readonly kind?: Kind; readonly sizeMiB?: number } = {},
+    {
+      kind,
+      sizeMiB,
+      format = 'raw',
+    }: { readonly kind?: Kind; readonly sizeMiB?: number; readonly format?: string } = {},
   ): string {
     const isSubvol = kind === 'lxc' && (storage.type === 'zfspool' || sizeMiB === 0);
     for (let index = 0; ; index += 1) {
       const name = `${isSubvol ? 'subvol' : 'vm'}-${vmid}-disk-${index}`;
       const volid = isDirectory(storage)
-        ? `${storage.id}:${vmid}/${name}.${isSubvol ? 'subvol' : 'raw'}`
+        ? `${storage.id}:${vmid}/${name}.${isSubvol ? 'subvol' : format}`
         : `${storage.id}:${name}`;
-      if (this.disk(volid, node) === undefined) return volid;
+      const twins = ['.raw', '.qcow2', '.vmdk'].map((suffix) => volid.replace(/\.(raw|qcow2|vmdk)$/, suffix));
+      if (twins.every((twin) => this.disk(twin, node) === undefined)) return volid;
     }
   }
 

@@ -6,7 +6,7 @@
 import type { Caller } from '../../api/access/auth.ts';
 import { bridgePath } from '../../api/network.ts';
 import { hasIdentities } from '../../release.ts';
-import { isSaved } from '../../storage/archived.ts';
+import { formatOf, isSaved } from '../../storage/archived.ts';
 import { withLocks } from '../../storage/snapshot-locks.ts';
 import { DATASET, VOLUME_GROUP, type Archive, type Disk } from '../../storage/storage.ts';
 import { isDirectory, isPbs, isThick, allowsContent } from '../../storage/types.ts';
@@ -231,9 +231,11 @@ function makeDisk(
 ): Disk {
   const storage = storages.demand(id, node);
   const mib = sizeMiB(parseProperties(value).get('size')) || 4;
+  // A storage for files keeps the format of the backup (recording vm/08).
+  const format = formatOf(value);
   const volid = isCdrom(value)
     ? `${id}:${vmid}/vm-${vmid}-cloudinit.qcow2`
-    : storages.nextVolid(storage, node, vmid);
+    : storages.nextVolid(storage, node, vmid, { format });
   if (isThick(storage, volid) && mib * 1_048_576 > storages.usage(storage, node).avail)
     throw new TaskFailure(
       storage.type === 'lvm'
@@ -242,7 +244,7 @@ function makeDisk(
     );
   if (isDirectory(storage))
     worker.log(
-      `Formatting '${storages.pathOf(volid)}', fmt=raw size=${Math.floor(mib * 1_048_576)} preallocation=off`,
+      `Formatting '${storages.pathOf(volid)}', fmt=${format} size=${Math.floor(mib * 1_048_576)} preallocation=off`,
     );
   worker.log(`new volume ID is '${volid}'`);
   const disk: Disk = {
