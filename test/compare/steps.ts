@@ -11,7 +11,7 @@ export interface Command {
 export const URGENT = 5;
 
 const COMMAND =
-  /(?:\b(?:[Oo]n|[Ll]og in to) (pve\d),? (?:as root,? |and )?run )?`((?:proxwarden|pct|qm|pvesh|pvecm|pvesm) [^`]+)`(?=(?:(?:,| and|, then) `[^`]+`)*(?: as root)? on (?:node )?(pve\d)|)/g;
+  /(?:\b(?:[Oo]n|[Ll]og in to) (pve\d),? (?:as root,? |and )?run )?`((?:proxwarden|pct|qm|pvesh|pvecm|pvesm|pvesr) [^`]+)`(?=(?:(?:,| and|, then) `[^`]+`)*(?: as root)? on (?:node )?(pve\d)|)/g;
 /** Commands that change nothing, and those with a placeholder. */
 const NO_ACTION =
   /^\w+ (status|check|decide|doctor|audit|history|validate|get|list|mount|unmount)( |$)|--(dry-run|help|disks)|\b(NAME|NODE|VMID|VOLID)\b/;

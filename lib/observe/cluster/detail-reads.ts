@@ -24,6 +24,7 @@ import {
   readNodeFacts,
   readPowerTasks,
   readPrivileges,
+  readReplicationJobs,
   readVersions,
   readVmidRange,
 } from './view-details.ts';
@@ -102,6 +103,10 @@ async function withPlannedReads(
   const isDue = plan.due.some((guest) => clustersOf(guest, state.containers[guest.name]).includes(name));
   // The version determines how an autostart block is set. If one may be needed now, read the version now.
   const versions = readVersions(view, state.nodeVersions, deps, { staleMs: isDue ? 0 : VERSIONS_STALE_MS });
+  const hasOldCopy = plan.assessments.some(
+    ({ guest, copies }) =>
+      plan.due.includes(guest) && copies.superseded.some(({ cluster }) => cluster === name),
+  );
   const [detailed, fences, ...readings] = await Promise.all([
     withPlannedGuests(view, plan, deps),
     readFences(view, unresponsive, state, deps),
@@ -109,6 +114,7 @@ async function withPlannedReads(
     readPowerTasks(view, new Set(pair === undefined ? plan.failing.get(name) : [pair.node]), deps),
     versions,
     readBootTimes(view, deps),
+    ...(hasOldCopy ? [readReplicationJobs(view, deps)] : []),
     ...(backups === false ? [] : [readRunningBackups(view, new Set(plan.moving.get(name)), deps)]),
     ...(backups === false && snapshots !== true
       ? []

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { story, type Play } from '../../compare/directed.ts';
+import { onNode } from '../../faults/random/default-setup/terminal.ts';
 
 const TIGHT = { gigabytes: 20, room: 1 } as const;
 const FAILBACK = 'proxwarden failback web --original-vmid';
@@ -68,6 +69,24 @@ story(
     assert.equal((await play.run('failback web --original-vmid')).code, 4);
   },
 );
+
+for (const [what, config, first] of [
+  ['protected', { protection: '1' }, 'pct set 101 --protection 0'],
+  ['replicated', {}, 'pvesr delete 101-0 --force'],
+] as const)
+  story(`the step that deletes a ${what} original works`, { ...TIGHT, config }, async (play) => {
+    await play.firstMove();
+    if (what === 'replicated') Object.assign(play.stage.lab.spec, { replicated: [101] });
+    play.owner.forgetAlerts();
+    await play.home.step('kill pve2', 'wait 1m', 'pvecm expected 1 on pve1');
+    await play.minutes(5);
+    const { commands } = await play.run('failover --node pve2');
+    assert.deepEqual(commands.slice(0, 2), [first, 'pct destroy 101']);
+    for (const line of commands.slice(0, 2)) await onNode(play.stage, 'pve1', line);
+    await play.minutes(1);
+    await play.owner.insist('proxwarden failover --node pve2');
+    assert.deepEqual([play.isUp, play.running?.node, hasOriginal(play)], [true, 'pve1', false]);
+  });
 
 story('the refusal of a failback advises no failback', TIGHT, async (play) => {
   await play.home.step(SNAPSHOT);
