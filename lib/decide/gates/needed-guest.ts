@@ -8,6 +8,7 @@ import type { Copy, Gate } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail } from '../gate.ts';
+import { ifRebootTimesOut } from '../in-place/in-place.ts';
 
 /** Why this host needs a running copy; null: no need is known. Only a MAC address counts as evidence. */
 export function whyHostNeeds(observation: Observation, copy: Copy): string | null {
@@ -36,7 +37,7 @@ export function neededGuestGate({
   const run = (verb: string, options?: string): string =>
     `run \`${guestCommand(current, verb, options)}\` on ${current.node}`;
   const steps = [
-    ...(request?.mode === 'planned' ? [] : [`to restart it, ${run('reboot')}`]),
+    ...(request?.mode === 'planned' ? [] : [`to restart it, ${run('reboot')}${ifRebootTimesOut([current])}`]),
     target === undefined
       ? 'to move it, run ProxWarden on a host that does not need it'
       : `to move it, ${run('migrate', `${target.node} ${how}`)}`,

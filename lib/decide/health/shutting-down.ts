@@ -1,5 +1,5 @@
 /**
- * Recognises a guest that an operator is shutting down. Its service ends first, the rest may take minutes, and it goes
+ * Recognises a guest that an operator is shutting down, rebooting or hibernating. Its service ends first, the rest may take minutes, and it goes
  * on after Proxmox VE's task has given up. Pure.
  */
 
@@ -58,12 +58,13 @@ export function shuttingDownVerdict(input: ShutdownInput): Verdict | null {
     return before?.shutdownBy !== undefined && observation.at < (before.until ?? 0) ? before : null;
   const shutdown = shutdownInEffect(input);
   if (shutdown === null || (detail?.status === 'stopped' && shutdown.endedAt !== null)) return null;
-  const { user, startedAt, isReboot } = shutdown;
+  const { user, startedAt, isReboot, isHibernation } = shutdown;
+  const what = isReboot === true ? 'rebooted' : isHibernation === true ? 'hibernated' : 'shut down';
   const mayReturn =
     isReboot === true || observation.clusters[current.cluster]?.unreadTasks?.[current.node] !== undefined;
   return {
     kind: 'stopped-by-hand',
-    reason: `being ${isReboot === true ? 'rebooted' : 'shut down'} by ${user}; failures are ignored meanwhile`,
+    reason: `being ${what} by ${user}; failures are ignored meanwhile`,
     until: startedAt + guest.rebootGraceMs,
     ...(mayReturn ? {} : { shutdownBy: user }),
   };

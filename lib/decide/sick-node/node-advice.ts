@@ -1,5 +1,6 @@
 /** Gives the guests that wait for an operator because of their online node one cause and one command. Pure. */
 
+import { guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -13,7 +14,7 @@ import type { Assessment } from '../decision-input.ts';
 import { withRemedy, fail, stopAt, stoppingGate } from '../gate.ts';
 import { silentAddresses } from '../health/futile-move.ts';
 import { backupFailureOf, sickNodeOf } from '../health/sick-node.ts';
-import { startError } from '../in-place/in-place.ts';
+import { ifRebootTimesOut, startError } from '../in-place/in-place.ts';
 import { restartCorosyncCommand, isOutsideCluster } from '../nodes/disagreement.ts';
 import { whyLeftAlone } from './left-alone.ts';
 
@@ -107,7 +108,10 @@ function adviseInPlace(guests: OfOneNode): Decision[] {
     guests.map((guest) => `\`${firstTryOf(guest)}\``),
     Infinity,
   );
-  const steps = `run ${commands} on ${guests[0].current.node}; if that does not help, run \`${failoverOf(guests)}\``;
+  const rebooted = guests.flatMap((guest) =>
+    firstTryOf(guest) === guestCommand(guest.current, 'reboot') ? guest.current : [],
+  );
+  const steps = `run ${commands} on ${guests[0].current.node}${ifRebootTimesOut(rebooted)}; if that does not help, run \`${failoverOf(guests)}\``;
   return withGate(guests, (stuck) => withRemedy(stuck, steps));
 }
 

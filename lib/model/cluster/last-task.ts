@@ -19,12 +19,13 @@ export const LastTask = z.object({
 });
 export type LastTask = Readonly<z.infer<typeof LastTask>>;
 
-/** A shutdown whose task is still waiting (`endedAt` null) or has given up, or a reboot that is still waiting. */
+/** A shutdown or reboot whose task is still waiting (`endedAt` null) or has given up, or a hibernation in progress. */
 export const UnfinishedShutdown = z.object({
   user: z.string(),
   startedAt: z.number(),
   endedAt: z.number().nullable(),
   isReboot: z.literal(true).optional(),
+  isHibernation: z.literal(true).optional(),
 });
 export type UnfinishedShutdown = Readonly<z.infer<typeof UnfinishedShutdown>>;
 

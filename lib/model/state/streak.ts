@@ -11,6 +11,8 @@ export const Streak = z.object({
   unproven: z.literal(true).optional(),
   /** With `unproven`: it is the latter. */
   denied: z.literal(true).optional(),
+  /** With `failing`: the VM is paused or asleep. */
+  isHalted: z.literal(true).optional(),
   /** With `silent`: a standby is recent enough to be started, so its shorter grace period applies. */
   hasStandby: z.literal(true).optional(),
   /** Epoch ms. */

@@ -143,12 +143,14 @@ export function unfinishedShutdown(
   const [newest] = tasks
     .filter((task) => isTask(task, 'restore', ...POWER_TASKS) && !REFUSED_POWER.test(task.exitstatus ?? ''))
     // Another task that is still running may only be waiting for the shutdown's lock.
-    .filter((task) => task.endedAt !== null || isTask(task, 'shutdown', 'reboot'))
+    .filter((task) => task.endedAt !== null || isTask(task, 'shutdown', 'reboot', 'suspend'))
     .toSorted((a, b) => b.startedAt - a.startedAt);
   if (newest === undefined || isSuccessStatus(newest.exitstatus) || (newest.ours && alone)) return null;
   const { user, startedAt, endedAt } = newest;
   if (isTask(newest, 'shutdown')) return { user, startedAt, endedAt };
-  return endedAt === null ? { user, startedAt, endedAt, isReboot: true } : null;
+  if (isTask(newest, 'reboot')) return { user, startedAt, endedAt, isReboot: true };
+  // A VM runs again if its hibernation fails.
+  return endedAt === null ? { user, startedAt, endedAt, isHibernation: true } : null;
 }
 
 /**

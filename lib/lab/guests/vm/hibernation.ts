@@ -21,13 +21,23 @@ export async function saveState(
 ): Promise<void> {
   const config = guests.workerConfig(node, vmid, 'qemu');
   const disk = guests.diskOf(node, config);
-  if (guests.copy(node, vmid) === undefined || disk === undefined)
-    throw new TaskFailure(`VM ${vmid} not running`);
+  const copy = guests.copy(node, vmid);
+  if (copy === undefined || disk === undefined) throw new TaskFailure(`VM ${vmid} not running`);
   const day = logStamp(core.now()).slice(0, 10);
   const volid = `${disk.storage}:${vmid}/vm-${vmid}-state-suspend-${day}.raw`;
   worker.log(`Formatting '${storages.pathOf(volid)}', fmt=raw size=859832320 preallocation=off`);
   storages.addDisk({ ...disk, volid, content: { identity: '', services: [], usedMiB: 512 } });
-  await worker.sleep(SAVING_MS);
+  // Meanwhile the VM is paused and locked (Proxmox's source). One that is slow to shut down is as slow here.
+  const { takesMs } = guests.shutdowns.habitOf(copy);
+  await guests.write(
+    node,
+    vmid,
+    changedConfig(config, new Map([['lock', 'suspending']])),
+    worker.task.pid,
+    'qemu',
+  );
+  guests.setState(node, vmid, 'paused', 'is saving its memory');
+  await worker.sleep(takesMs === Infinity ? SAVING_MS : Math.max(SAVING_MS, takesMs));
   worker.log('State saved, quitting');
   const state = new Map([
     ['lock', 'suspended'],
