@@ -15,6 +15,8 @@ const About = z.object({
   to: z.string().optional(),
   /** A guest's new copy, or its old one: `CT 1000101`. */
   copy: z.string().optional(),
+  /** That old copy has the changes that a failover has lost. */
+  hasLostChanges: z.boolean().optional(),
   /** The volid of the archive with the changes that a failover has lost. */
   archive: z.string().optional(),
   /** For a node that is down: its further guests, which have no alert yet. */

@@ -14,6 +14,8 @@ export interface ReconcileFinding {
   readonly loud?: boolean;
   /** Two copies are running, and only an operator may stop one. That comes before any other problem of the guest. */
   readonly runsTwice?: true;
+  /** The operator must choose between two guests that each have data of their own. `text` states which. */
+  readonly isChoice?: true;
   /** Fixes the problem and returns whether that succeeded; null: an operator must fix it. */
   readonly act: ((context: ActContext) => Promise<boolean>) | null;
   /** The problem resolves when a node recovers or a backup ends, so it is reported but requires no action. */

@@ -135,7 +135,7 @@ function leadsToCurrent(input: HistoryInput, from: Handover['heir']): boolean {
 
 /** The line of the one copy that was restored to replace this one; null: there is none, or there are several. */
 function successorOf(
-  { container, observation: { clusters, backups } }: HistoryInput,
+  { container, observation: { clusters, backups } }: Pick<HistoryInput, 'container' | 'observation'>,
   old: Handover['heir'],
 ): Lineage | null {
   const isNext = (line: Lineage): boolean => line.container === container && tookOverFrom(line, old);
@@ -149,6 +149,12 @@ function successorOf(
   // An adopted or reinstated guest supersedes a copy without getting any of its data.
   const isRestored = line?.phase === 'live' && line.was === undefined && line.adopted === undefined;
   return isRestored && second === undefined ? line : null;
+}
+
+/** Whether a failover has replaced the copy with a backup from before its last run. */
+export function hasLostChanges(input: Pick<HistoryInput, 'container' | 'observation'>, old: Copy): boolean {
+  const next = successorOf(input, old);
+  return next !== null && next.whole !== 'yes';
 }
 
 const RUN_TEXTS: Readonly<Record<LastRun['event'], string>> = {

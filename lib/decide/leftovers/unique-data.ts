@@ -75,7 +75,9 @@ function uniqueWrites({ copy, history: { kind, usedBy } }: UniqueDataInput): Uni
     return [
       writes(`the changes since it was ${kind === 'unstarted' ? 'restored' : 'replaced'} (task ${usedBy})`),
     ];
-  return kind === 'partial' ? [{ ...writes('any changes since its last backup'), isFailoverLoss: true }] : [];
+  return kind === 'partial'
+    ? [{ ...writes('the only copy of any changes that the failover lost'), isFailoverLoss: true }]
+    : [];
 }
 
 function uniqueVolumes(input: UniqueDataInput): UniqueData[] {

@@ -22,7 +22,7 @@ import type { OpenAlert } from './compose.ts';
 import { failedRunKey } from './failed-run-alert.ts';
 import { errorStateReason } from './guest-alerts.ts';
 import { claimsOf, itemsOf } from './items.ts';
-import { worded } from './notices.ts';
+import { worded, type Notice } from './notices.ts';
 
 /** `since`: epoch ms. */
 export type RequiredAction = GuestMessage & {
@@ -155,7 +155,9 @@ export function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[]
       : [],
   );
   const atTop = groupMessages(requiredActions({ ...state, needs: Object.fromEntries(sent) }, busy));
-  const isHarmless = ({ remedies = [] }: RequiredAction): boolean => remedies.length === 0;
+  // A choice is safe only beside the statement of what each version has.
+  const isHarmless = ({ container, remedies = [] }: RequiredAction): boolean =>
+    remedies.length === 0 && !hasOpenChoice(state, container);
   return [
     ...atTop.map((group) => ({
       title: groupHeadline(group),
@@ -167,6 +169,21 @@ export function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[]
       new Set([...busy, ...atTop.flatMap(({ all }) => all.flatMap(({ container }) => container ?? []))]),
     ),
   ];
+}
+
+function hasOpenChoice({ needs }: State, guest: string | null): boolean {
+  return Object.values(needs).some(
+    ({ container, about, dormant }) =>
+      container === guest && about?.kind === 'two-versions' && dormant !== true,
+  );
+}
+
+/** A guest that passes its checks gets no all-clear while the operator must choose between two versions of it. */
+export function unlessChoiceIsOpen(notice: Notice, readState: () => State | undefined): Notice {
+  const state = notice.topic === 'up' ? readState() : undefined;
+  return state !== undefined && hasOpenChoice(state, notice.container)
+    ? { ...notice, follows: 'needs-person', joins: undefined }
+    : notice;
 }
 
 /** The alarm of a lone node ends with its quorum, a moment before a guest that stays on the failed node has its own. */

@@ -79,6 +79,22 @@ export function failbackCost(each: readonly About[]): string {
   return `A failback stops ${guestsOf([longest])}${rank} for about ${formatRoughDuration(longest.failbackMs)}.`;
 }
 
+/** For the old copies on a node that has returned. */
+export function oldCopyLines(each: readonly About[], node: string): string[] {
+  const namesOf = (some: readonly About[]): string =>
+    listed(
+      some.flatMap(({ copy, guests = [] }) => copy ?? guests),
+      Infinity,
+    );
+  const withChanges = each.filter(({ hasLostChanges }) => hasLostChanges === true);
+  const isOne = withChanges.length === 1;
+  const which = withChanges.length < each.length ? namesOf(withChanges) : isOne ? 'It' : 'They';
+  return [
+    `Do not start the old ${namesOf(each)} on ${node}. ProxWarden keeps ${each.length > 1 ? 'them' : 'it'} stopped.`,
+    withChanges.length === 0 ? '' : `${which} ${isOne ? 'has' : 'have'} the changes that the failover lost.`,
+  ];
+}
+
 export function failbackLines(each: readonly About[], now: number): string[] {
   const archived = each.filter(({ archive }) => archive !== undefined);
   const which = archived.length === 1 ? 'this archive, which stays' : 'these archives, which stay';

@@ -13,5 +13,6 @@ export function duplicateAlerts(findings: readonly ReconcileFinding[]): Alert[] 
     next: all.flatMap(({ next }) => next ?? []).join(', and '),
     parts: all.flatMap(({ part }) => part ?? []),
     isAboutCopies: true,
+    ...(all.some(({ isChoice }) => isChoice === true) ? { about: { kind: 'two-versions' } } : {}),
   }));
 }

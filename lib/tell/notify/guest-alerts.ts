@@ -66,7 +66,8 @@ export function guestAlerts(
   for (const { container, deferred } of running) if (deferred === undefined) stuck.delete(container);
   for (const finding of findings.filter(({ isDuplicate, later }) => isDuplicate !== true && later !== true)) {
     const [own, others] = [findingReason(finding, state), reasons.get(finding.container) ?? []];
-    reasons.set(finding.container, finding.runsTwice === true ? [own, ...others] : [...others, own]);
+    const isFirst = finding.runsTwice === true || finding.isChoice === true;
+    reasons.set(finding.container, isFirst ? [own, ...others] : [...others, own]);
   }
   const ways = waysBack(
     reasons.size === 0 ? [] : assess(inventory, observation, state),
@@ -150,12 +151,23 @@ function obstacles(
 }
 
 function findingReason(finding: ReconcileFinding, state: State): AlertReason {
-  const { container, text, next, remedies = [], isHarmless, part, blocksFailover, runsTwice } = finding;
+  const {
+    container,
+    text,
+    next,
+    remedies = [],
+    isHarmless,
+    part,
+    blocksFailover,
+    runsTwice,
+    isChoice,
+  } = finding;
   return {
     text,
     ...(next === undefined ? {} : nextStep({ text: next, remedies })),
     ...(blocksFailover === true ? aboutUnprotected(state, container) : {}),
     ...(runsTwice === true ? worded(container, { kind: 'runs-twice' } as const) : {}),
+    ...(isChoice === true ? worded(container, { kind: 'two-versions' } as const) : {}),
     isHarmless,
     parts: part === undefined ? [] : [part],
   };

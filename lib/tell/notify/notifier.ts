@@ -11,7 +11,7 @@ import { redact } from '../../util/redact.ts';
 import { plainText } from '../../util/text.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
-import { openAlerts } from './action-required.ts';
+import { openAlerts, unlessChoiceIsOpen } from './action-required.ts';
 import { atDelivery } from './at-delivery.ts';
 import { awaitsOthers, isEventOpen, isProgram, type Progress } from './bundling.ts';
 import { CLUSTER_LOG, logTitle } from './cluster-log.ts';
@@ -193,7 +193,7 @@ export function createNotifier({
     const readState = (): State | undefined => tolerate(() => progress?.().state);
     const clean = notices.map((notice) =>
       sanitize(
-        [unlessFlapping, unlessAllClearFollows, unlessConfirmed].reduce(
+        [unlessFlapping, unlessAllClearFollows, unlessConfirmed, unlessChoiceIsOpen].reduce(
           (each, rule) => rule(each, readState),
           notice,
         ),

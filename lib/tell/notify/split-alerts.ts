@@ -5,7 +5,7 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Alert } from './notices.ts';
 import { QUORUM_ALERT_DELAY_MS } from './visibility-alerts.ts';
 
-type Poll = Pick<RunResult, 'state' | 'observation'>;
+type Poll = Pick<RunResult, 'state' | 'observation' | 'findings'>;
 
 export function splitAlerts(poll: Poll): Alert[] {
   return Object.values(poll.observation.clusters).flatMap((view) => {
@@ -20,7 +20,7 @@ export function splitAlerts(poll: Poll): Alert[] {
   });
 }
 
-function isSplit({ state, observation }: Poll, view: ClusterView): boolean {
+function isSplit({ state, observation, findings }: Poll, view: ClusterView): boolean {
   if (!view.quorate || view.standalone) return false;
   return view.nodes.some(({ name, online }) => {
     if (online) return false;
@@ -35,6 +35,8 @@ function isSplit({ state, observation }: Poll, view: ClusterView): boolean {
           current?.cluster === view.cluster &&
           current.node === name &&
           verdict?.kind === 'healthy' &&
+          // A guest that the operator has restored may pass the checks in its place.
+          !findings.some(({ container, blocksFailover }) => container === guest && blocksFailover === true) &&
           observation.probes[guest]?.some(({ ok, reused }) => ok && reused !== true) === true,
       )
     );

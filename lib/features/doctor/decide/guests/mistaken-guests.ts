@@ -1,6 +1,7 @@
 /** Finds other guests that can pass a guest's checks in its place. Pure. */
 
 import { allCopies } from '../../../../decide/copies/find-copies.ts';
+import { adoptCommand } from '../../../../decide/copies/identity.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
 import { isLoopback } from '../../../../util/address.ts';
@@ -25,12 +26,17 @@ export function checkMistakenGuests(context: DoctorContext): DoctorFinding[] {
           own.addresses.includes(address) &&
           (checked.includes(address) || detail?.ips.includes(address) === true),
       );
+      // A restore keeps the name, and may have the newest data.
+      const keep =
+        ref.name === own.guest?.name
+          ? `if ${guestLabel(ref)} has replaced ${guestLabel(at)}, shut ${guestLabel(at)} down, and run ${adoptCommand(guest, { cluster, vmid: ref.vmid })}; otherwise `
+          : '';
       if (shared !== undefined && shareNetwork(own, other))
         return finding(
           'address-shared',
           about,
           `${guestLabel(ref)} on ${node} also uses its address ${shared}`,
-          `stop ${guestLabel(ref)} or change its address, since it can pass the checks and block a failover; ${guest.name} is ${guestLabel(at)} on ${at.node}`,
+          `${keep}stop ${guestLabel(ref)} or change its address, since it can pass the checks and block a failover; ${guest.name} is ${guestLabel(at)} on ${at.node}`,
         );
       // With the name of its entry, the guest is the right one, and is checked through a proxy.
       const isMistaken =
