@@ -62,7 +62,11 @@ test('the same when ProxWarden runs on the two nodes', async (t) => {
     { vmid: 102, name: 'db', node: 'pve2', serves: ['http 10.0.0.102:80'] },
   ];
   const play = await clusterOf(t, 2, { world: { storages, containers } });
-  await play('kill pve1', 5);
+  await play(
+    'kill pve1',
+    5,
+    'expect 1 mails of /unplug pve1.s power cord, then run `pvecm expected 1` on pve2, then run `mv /',
+  );
   await play(
     'answer no',
     'run failover --node pve1',
