@@ -319,6 +319,13 @@ export const WORLDS: readonly Fault[] = [
   ],
   ['unread', (p) => trap(p, /GET .nodes.pve3.storage.nas.content/, () => reply(null, 500, 'got timeout'))],
   [
+    'backup-hook',
+    (p) => {
+      const nodes = p.world.nodes.map((each) => ({ ...each, hook: { script: '/usr/local/bin/upload' } }));
+      p.world = { ...p.world, nodes };
+    },
+  ],
+  [
     'backup-freezes-fuse',
     (p) => {
       const containers = p.world.containers.map((each) => ({ ...each, config: { features: 'fuse=1' } }));

@@ -29,10 +29,14 @@ test('a hook that fails before the archive is written prevents the move', () =>
     'expect copies web 1',
   ]));
 
-test('the plan of a move names the hook beforehand', async () => {
+test('doctor and the plan of a move name the hook beforehand', async () => {
   const commands = ['cron', 'run failover web --planned --dry-run'];
-  await playHome(onNode({ hook: { script: SCRIPT } }), [...commands, 'expect said /bin.upload/']);
-  await playHome(onNode({}), [...commands, 'expect not said /hook script/']);
+  await playHome(onNode({ hook: { script: SCRIPT } }), [
+    ...commands,
+    'expect said /bin.upload/',
+    'expect finding backup-hook',
+  ]);
+  await playHome(onNode({}), [...commands, 'expect not said /hook script/', 'expect no finding backup-hook']);
 });
 
 for (const [excludePath, isMoved] of [

@@ -15,6 +15,7 @@ import { checkBackupFrequency } from './backups/backup-frequency.ts';
 import { checkBackupGaps } from './backups/backup-gaps.ts';
 import { checkBackups } from './backups/backups.ts';
 import { checkFrequentJobs } from './backups/frequent-jobs.ts';
+import { checkBackupHooks } from './backups/hooks.ts';
 import { checkLostAcls } from './backups/lost-acls.ts';
 import { checkReplicas } from './backups/replicas.ts';
 import { checkSharedDirectories } from './backups/shared-directory.ts';
@@ -92,6 +93,7 @@ export function diagnose(inventory: Inventory, facts: DoctorFacts, only?: Readon
     ...checkRestores(context),
     ...checkRestoreTimes(context),
     ...checkLostAcls(context),
+    ...checkBackupHooks(context),
     ...checkReplicas(context),
     ...checkShells(context),
     ...checkGuests(context),
