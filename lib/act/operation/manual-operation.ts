@@ -19,6 +19,7 @@ import { createOperation } from './create.ts';
 import type { OperationOutcome } from './outcome.ts';
 import { recordNightlyFailure } from './routine-backup.ts';
 import { quorateApi, runStep, type OperationContext, type Step } from './steps.ts';
+import { stopTask } from './stop-task.ts';
 import { adoptTask, awaitTask } from './task.ts';
 
 /**
@@ -123,10 +124,11 @@ async function stopInterruptedTask(
   cut: NonNullable<ReturnType<typeof interruptedStep>>,
   { step, cluster }: { readonly step: Step; readonly cluster: string },
 ): Promise<string> {
-  const { op, reporter, signal } = context;
+  const { op, reporter } = context;
   try {
     const task = await adoptTask(context, cut.record, { cluster });
-    if (task !== null) await (await quorateApi(context, cluster)).stopTask(task.upid, { signal });
+    if (task !== null)
+      await stopTask(context, await quorateApi(context, cluster), { cluster, task, upid: task.upid });
     else cut.record.task = null;
   } catch (error) {
     if (!(error instanceof ProxwardenError)) throw error;

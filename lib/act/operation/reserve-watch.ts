@@ -17,6 +17,7 @@ import {
 import { measureByShell } from './node-storage.ts';
 import { refuseBackup, type Space } from './reserve.ts';
 import type { OperationContext } from './steps.ts';
+import { stopTask } from './stop-task.ts';
 
 /** The next read comes before even a very fast backup could reach the stop level. */
 const FASTEST_BYTES_PER_MS = (4 * 1024 ** 3) / 1000;
@@ -202,13 +203,11 @@ function clamp(value: number, least: number, most: number): number {
 }
 
 /** Repeats the request until it is accepted or the task ends, which is safe. */
-async function stopBackup(
-  { runtime, reporter, op }: OperationContext,
-  { api, task, upid, storage, via }: Watched,
-  signal: AbortSignal,
-): Promise<void> {
+async function stopBackup(context: OperationContext, watched: Watched, signal: AbortSignal): Promise<void> {
+  const [{ runtime, reporter, op }, { api, task, upid, storage, via }] = [context, watched];
   for (let failures = 0; ; failures += 1) {
     try {
+      if (task.owner !== undefined) return await stopTask({ ...context, signal }, api, watched);
       return await api.stopTask(upid, { signal, timeoutMs: READ_MAX_MS, via: via(failures) });
     } catch (error) {
       rethrowUnlessRequestFailed(error, signal);

@@ -12,6 +12,7 @@ import { formatDuration, HOUR_MS, MINUTE_MS } from '../../util/units.ts';
 import type { GuestContext } from './current-copy.ts';
 import { recordUnsaved } from './reserve.ts';
 import type { OperationContext } from './steps.ts';
+import { stopTask } from './stop-task.ts';
 
 const MAX_FREEZE_MS = 15 * MINUTE_MS;
 /** How much longer than its limit the task is followed. Proxmox VE gives up on a VM's freeze after an hour. */
@@ -26,11 +27,13 @@ export async function waitForRoutineBackup(
   context: OperationContext,
   {
     api,
+    cluster,
     task,
     upid,
     freeze,
   }: {
     readonly api: PveApi;
+    readonly cluster: string;
     readonly task: TaskRecord;
     readonly upid: string;
     readonly freeze: () => Freeze;
@@ -65,7 +68,7 @@ export async function waitForRoutineBackup(
     if (stop.cause === undefined) await recordUnsaved(context, { ...cause, at: clock.now(), hasHung: true });
     stop.cause = cause;
     try {
-      await api.stopTask(upid, { signal });
+      await stopTask(context, api, { cluster, task, upid });
       stop.isAccepted = true;
     } catch (error) {
       // The next poll repeats the request, and the alert is raised either way.

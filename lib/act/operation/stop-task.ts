@@ -13,7 +13,7 @@ export async function stopTask(
 ): Promise<void> {
   if (task.owner === undefined) return api.stopTask(upid, { signal: context.signal });
   await runShellCommand(context, api, {
-    shell: shellOf(context, cluster, 'restoreVia: shell'),
+    shell: shellOf(context, cluster),
     nodes: [task.node],
     what: `stopping the ${taskName(task)}`,
     order: { kind: 'stop-task', upid },

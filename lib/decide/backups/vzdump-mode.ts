@@ -13,7 +13,7 @@ export interface BackupModeInput {
   readonly types: ReadonlyMap<string, string>;
   /** The storage that the backup goes to. */
   readonly target: string;
-  /** `tmpdir` in the node's /etc/vzdump.conf. */
+  /** `tmpdir` in the request, or in the node's /etc/vzdump.conf. */
   readonly tmpdir?: string | null | undefined;
 }
 

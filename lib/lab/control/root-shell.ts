@@ -139,6 +139,15 @@ function copyingOrderOf(kind: string, args: readonly string[]): ShellCommand | n
     case 'copy-archive':
       // The first two arguments are scripts.
       return { kind, ...archiveCopyOf(args.slice(2)) };
+    case 'vzdump':
+      // The first argument is a script.
+      return {
+        kind,
+        directory: second,
+        floorBytes: Number(third),
+        vmid: Number(fourth),
+        args: args.slice(4),
+      };
     case 'delete-partial-backup':
       return { kind, directory: first, vmid: Number(second), from: Number(third), to: Number(fourth) };
     case 'read-space':

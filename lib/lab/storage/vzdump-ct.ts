@@ -69,8 +69,8 @@ export async function backUpLxc(
       guests.ended(node, vmid, 'stopped for its backup');
       stopped = true;
     }
-    const dump = tempDirectory(storages, storage, vmid, at);
     if (mode === 'suspend') {
+      const dump = chooseTempDirectory(world, worker, { node, vmid, at, storage, request });
       const root = `/proc/${guests.copy(node, vmid)?.pid ?? 0}/root/`;
       worker.log(`INFO: starting first sync ${root} to ${dump}`);
       await worker.sleep(seconds * 500).catch((error: unknown) => {
@@ -106,6 +106,18 @@ export async function backUpLxc(
     }
     await unlock(world, worker, node, vmid);
   }
+}
+
+/** From Proxmox's source; unmeasured. */
+function chooseTempDirectory(
+  { spec, storages }: World,
+  worker: Worker,
+  { node, vmid, at, storage, request }: BackupOf,
+): string {
+  const tmpdir = request.tmpdir ?? spec.nodes.find(({ name }) => name === node)?.tmpdir;
+  if (storage.type === 'nfs' && (tmpdir?.startsWith(`/mnt/pve/${storage.id}/`) ?? true))
+    worker.log('INFO: temporary directory is on NFS, disabling xattr and acl support');
+  return tmpdir === undefined ? tempDirectory(storages, storage, vmid, at) : `${tmpdir}/vzdumptmp1_${vmid}`;
 }
 
 function interruptedRsync(bwlimit: number, from: string, to: string): string {

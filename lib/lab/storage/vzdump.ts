@@ -26,6 +26,8 @@ export interface VzdumpRequest {
   readonly byMetadata: boolean;
   /** The scheduler has started it. */
   readonly isScheduled: boolean;
+  /** Default: that of the node's /etc/vzdump.conf. */
+  readonly tmpdir?: string | undefined;
   /** How many minutes to wait for another vzdump on the node. */
   readonly lockwait: number;
   /** KiB/s; 0: unlimited. */

@@ -1,5 +1,6 @@
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { playHome } from '../../support/harness/one-guest.ts';
+import { playHome, type Home, type StoryStep } from '../../support/harness/one-guest.ts';
 
 for (const [tmpdir, isAdvised] of [
   [undefined, true],
@@ -23,3 +24,75 @@ for (const [tmpdir, isAdvised] of [
         `expect ${isAdvised ? '' : 'not '}said /tmpdir/`,
       ]),
     ));
+
+function withShell(localMiB: number, node: object = {}): Home {
+  return {
+    more: 'shell: { ssh: { user: root } }',
+    world: {
+      nodes: [{ name: 'pve1', ...node }, 'pve2', 'pve3'],
+      throughputMiB: 1,
+      storages: [
+        { id: 'local', type: 'dir', content: ['rootdir'], sizeMiB: localMiB },
+        { id: 'nas', type: 'nfs', content: ['backup'], shared: true },
+      ],
+    },
+  };
+}
+
+/** Plays the steps, and asserts for each backup, oldest first, who has started it and whether it has dropped the ACLs. */
+function backups(home: Home, steps: readonly StoryStep[], expected: readonly string[]): Promise<void> {
+  const check: StoryStep = async ({ lab, clock }) => {
+    const read = (path: string): Promise<string> => clock.run(lab.admin('GET', path, ['limit=500']));
+    const found: string[] = [];
+    for (const node of ['pve1', 'pve2'])
+      for (const upid of (await read(`/nodes/${node}/tasks`))
+        .match(/UPID[^"]*:vzdump:[^"]*/g)
+        ?.toReversed() ?? []) {
+        const drops = (await read(`/nodes/${node}/tasks/${encodeURIComponent(upid)}/log`)).includes(
+          'disabling xattr',
+        );
+        found.push(`${upid.endsWith(':root@pam:') ? 'root' : 'token'} ${drops ? 'drops' : 'keeps'}`);
+      }
+    assert.deepEqual(found, expected);
+  };
+  return playHome(home, [...steps, check]);
+}
+
+test('with a root shell, a manual backup and that of a new copy keep their ACLs, and stop no guest', () =>
+  backups(
+    withShell(102_400),
+    [
+      'run backup web',
+      'expect exit 0',
+      'expect not said /loses ACLs/',
+      'expect 0 calls of /status/',
+      'run failover web --planned',
+      'expect exit 0',
+    ],
+    ['root keeps', 'token keeps', 'root keeps'],
+  ));
+
+test('temporary files that would take the reserve of the system disk stay on NFS, with a warning', () =>
+  backups(
+    withShell(7_300),
+    ['run backup web', 'expect exit 0', 'expect said /loses ACLs/'],
+    ['token drops'],
+  ));
+
+test("the owner's own tmpdir is left alone", () =>
+  backups(withShell(102_400, { tmpdir: '/srv/tmp' }), ['run backup web'], ['token keeps']));
+
+test('a backup that the root shell has started is adopted after a lost response, and after a kill', () =>
+  backups(
+    withShell(102_400),
+    [
+      '1 times /SHELL vzdump/ answers lost',
+      'run backup web',
+      'expect exit 0',
+      'after /SHELL vzdump/: runner dies',
+      'run backup web',
+      'cron 3',
+      'expect 3 archives of 101 on nas',
+    ],
+    ['root keeps', 'root keeps'],
+  ));

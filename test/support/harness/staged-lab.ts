@@ -204,6 +204,7 @@ export class StagedLab extends Lab {
       'stop-orphan',
       'lower-votes',
       'unlock',
+      'vzdump',
     ].includes(order.kind);
     if (writes) this.rules?.shell(order, runner);
     const result = await super.shell(node, order);

@@ -69,6 +69,7 @@ const ORDERS: { readonly [Kind in ShellCommand['kind']]: Extract<ShellCommand, {
     add: [],
   },
   'find-pxarexclude': { kind: 'find-pxarexclude', vmid: 101 },
+  vzdump: { kind: 'vzdump', vmid: 101, args: ['--mode', 'suspend'], directory: '/var/lib/vz', floorBytes: 5 },
   'list-onboot': { kind: 'list-onboot' },
   'list-volumes': { kind: 'list-volumes', vmid: 101, storages: ['local', 'tank'] },
   'ask-boot': { kind: 'ask-boot' },

@@ -9,16 +9,10 @@ import { guestLabel } from '../../../model/cluster/guest-kind.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import type { RestoreRequest } from '../../../pve/requests.ts';
 import { PveError } from '../../../util/errors.ts';
-import { pollUntil } from '../../../util/poll.ts';
 import { foreignText } from '../../../util/text.ts';
+import { findRootTask } from '../../operation/root-task.ts';
 import { resolveNodeAddress, shellOf } from '../../operation/shell.ts';
 import type { OperationContext } from '../../operation/steps.ts';
-
-/** The user to whom a root shell's tasks belong. */
-export const ROOT_USER = 'root@pam';
-/** The task is listed by then, since pct forks its worker within a second or two. */
-const TASK_LISTED_WITHIN_MS = 15_000;
-const POLL_INTERVAL_MS = 500;
 
 export interface PctRestore {
   readonly cluster: string;
@@ -93,17 +87,9 @@ export async function restoreByPct(
       text: `systemd-run failed on ${node}, so the restore shares the service's limits of memory and tasks; to see why, run \`systemd-run --scope true\` there`,
     });
   const refused = result.kind === 'ended' && result.exitCode !== 0;
-  const [mine] = await pollUntil(runtime.clock, signal, {
-    what: `${node} to list the restore`,
-    everyMs: POLL_INTERVAL_MS,
-    limitMs: refused ? 0 : TASK_LISTED_WITHIN_MS,
-    read: async () =>
-      (await api.tasks(node, { vmid, since: 0, type: 'vzrestore' }, { signal }))
-        .filter((task) => task.user === ROOT_USER && !before.includes(task.upid))
-        .toSorted((a, b) => a.startedAt - b.startedAt),
-    isDone: (tasks) => tasks.length > 0,
-  });
-  if (mine !== undefined) return mine.upid;
+  const task = { node, vmid, type: 'vzrestore', before };
+  const upid = await findRootTask(context, api, task, refused ? 0 : undefined);
+  if (upid !== undefined) return upid;
   if (refused)
     throw new PveError(
       `pct restore of ${guestLabel(request)} on ${node}: ${pctErrorText(result.output, result.exitCode)}`,

@@ -15,11 +15,12 @@ import type { PveApi } from '../../../pve/api.ts';
 import { isTagRefused, isUidOverrideUnknown } from '../../../pve/http/failure.ts';
 import type { RestoreRequest } from '../../../pve/requests.ts';
 import { BlockedError } from '../../../util/errors.ts';
+import { ROOT_USER } from '../../operation/root-task.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
 import type { TaskRequest } from '../../operation/task.ts';
 import { checksIdentity } from './identity-check.ts';
 import { mustRestoreAgain, replacesIncompleteCopy } from './incomplete-restore.ts';
-import { restoreByPct, ROOT_USER } from './pct.ts';
+import { restoreByPct } from './pct.ts';
 
 /**
  * Builds a restore request for `runTask` with the same record. The archive may be new, with a config that has not been

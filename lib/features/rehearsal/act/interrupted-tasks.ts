@@ -3,6 +3,7 @@
 import { rehearsalDataOf } from '../../../act/operation/journals.ts';
 import { endManualOperation } from '../../../act/operation/manual-operation.ts';
 import { quorateApi, type OperationContext } from '../../../act/operation/steps.ts';
+import { stopTask } from '../../../act/operation/stop-task.ts';
 import { adoptTask, awaitTask } from '../../../act/operation/task.ts';
 import { isTask } from '../../../model/cluster/guest-kind.ts';
 import type { Rehearsal } from '../../../model/rehearsal.ts';
@@ -43,7 +44,7 @@ async function endTasks(context: OperationContext, { cluster, vmids }: Rehearsal
       if (task === null) continue;
       // A guest that is being started still counts as stopped, but could not be deleted.
       if (!isTask(record.task, 'start'))
-        await (await quorateApi(context, cluster)).stopTask(task.upid, { signal });
+        await stopTask(context, await quorateApi(context, cluster), { cluster, task, upid: task.upid });
       await awaitTask(context, record, { cluster, endsWithNode: true, limitMs: LIMIT_MS });
     } catch (error) {
       // Only the status that is read afterwards counts, not this response.

@@ -169,3 +169,6 @@ function unescaped(text: string): string {
     String.fromCharCode(Number.parseInt(hex, 16)),
   );
 }
+
+/** The caller of a command in a root shell. */
+export const ROOT = new Caller({ id: 'root@pam', privileges: { '/': ['*'] } });

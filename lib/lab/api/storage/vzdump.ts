@@ -1,12 +1,14 @@
 import { headerProblem } from '../../guests/vm/vma.ts';
+import { schemaOf } from '../../release.ts';
 import { archiveVmid, badVolume } from '../../storage/names.ts';
 import { pbsTrouble } from '../../storage/pbs.ts';
 import { parseRetention } from '../../storage/retention.ts';
 import { isPbs } from '../../storage/types.ts';
 import { Vzdump, type VzdumpRequest } from '../../storage/vzdump.ts';
 import type { World } from '../../world.ts';
+import { ROOT } from '../access/auth.ts';
 import { ApiError, parameterError } from '../http.ts';
-import { splitList } from '../params.ts';
+import { splitList, verify } from '../params.ts';
 import type { Call, Route } from '../route.ts';
 import { demandArchive } from './volumes.ts';
 
@@ -23,12 +25,27 @@ export function vzdumpJobs(world: World): Vzdump {
   return jobs;
 }
 
+/** `vzdump --KEY VALUE …` in a root shell. The space that its temporary files take is not simulated. */
+export function backUpAsRoot(world: World, node: string, args: readonly string[]): void {
+  const given = args.flatMap((key, index) =>
+    index % 2 === 0 ? [[key.slice(2), args[index + 1] ?? ''] as const] : [],
+  );
+  const params = verify(
+    'POST /nodes/{node}/vzdump',
+    new Map([['node', node], ...given]),
+    schemaOf(world, node),
+  );
+  backup({ world, caller: ROOT, node, params });
+}
+
 function backup({ world, caller, node, params }: Call): unknown {
   const list = params.text('vmid');
   if (list === undefined && !params.flag('all')) throw parameterError({ vmid: 'property is missing' });
   const storage = params.text('storage') ?? 'local';
   if (world.storages.find(storage) !== undefined)
     caller.demand(`/storage/${storage}`, 'Datastore.AllocateSpace');
+  if (params.has('tmpdir') && caller.id !== ROOT.id)
+    throw parameterError({ tmpdir: 'Only root may set this option.' });
   if (params.has('bwlimit')) caller.demand('/', 'Sys.Modify');
   if (params.has('prune-backups')) caller.demand(`/storage/${storage}`, 'Datastore.Allocate');
   const vmids = list === undefined ? world.cfs.list(node) : splitList(list).map(Number);
@@ -50,6 +67,7 @@ function backup({ world, caller, node, params }: Call): unknown {
     retention: params.has('prune-backups') ? parseRetention(params.must('prune-backups')) : undefined,
     byMetadata: params.text('pbs-change-detection-mode') === 'metadata',
     isScheduled: false,
+    tmpdir: params.text('tmpdir'),
     lockwait: params.integer('lockwait') ?? 180,
     bwlimit: params.integer('bwlimit') ?? 0,
     commandLine: [...vmids, `--node ${node}`, ...options].join(' '),

@@ -1,6 +1,6 @@
 /** `pct restore` as root on a lab node. It runs the same checks and the same worker as the API does for root@pam. */
 
-import { Caller } from '../../api/access/auth.ts';
+import { ROOT } from '../../api/access/auth.ts';
 import { ApiError } from '../../api/http.ts';
 import { verify } from '../../api/params.ts';
 import { schemaOf } from '../../release.ts';
@@ -14,7 +14,6 @@ export interface PctEnd {
   readonly output: string;
 }
 
-const ROOT = new Caller({ id: 'root@pam', privileges: { '/': ['*'] } });
 /** Perl's `exit(-1)`. */
 const FAILED = 255;
 
