@@ -96,3 +96,15 @@ for (const storage of ['pbs2', 'local'])
       onSurvivor(1, 0),
       `expect 1 mails of /does not fit on ${storage}/`,
     ]));
+
+test('a third machine makes them too', () => {
+  const inventory = SCENARIO.inventory.replace(/^pair:.*\n/m, '');
+  return playSteps(new Stage({ ...SCENARIO.world, onNodes: false }, { inventory }), [
+    'cron',
+    'kill pve1',
+    'cron 3',
+    ...HOUR,
+    ...DAY,
+    onSurvivor(0, 2),
+  ]);
+});
