@@ -4,9 +4,10 @@ import { byPreference } from '../../decide/backups/choose.ts';
 import { knownMacs } from '../../decide/backups/identity.ts';
 import { parseBackupNotes } from '../../decide/backups/notes.ts';
 import { nextToInspect, RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
+import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { detailOf, lineAt } from '../../model/cluster/guest-lookup.ts';
-import type { ClusterView } from '../../model/cluster/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { Lineage } from '../../model/copies/lineage.ts';
@@ -16,12 +17,18 @@ import { backupStoragesIn, hasSeveralStorages } from '../../model/inventory/back
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { poolSize, vmidOfEpoch } from '../../model/inventory/vmid-pool.ts';
 import { viewForBackups } from '../../observe/backups/backup-view.ts';
-import { readBackupStorage } from '../../observe/backups/backups.ts';
+import {
+  readBackupStorage,
+  readClockOffsets,
+  type BackupStorageInput,
+} from '../../observe/backups/backups.ts';
+import { sharedReads } from '../../observe/backups/shared-reads.ts';
 import { withStorageHosts } from '../../observe/backups/storage-hosts.ts';
 import { FailedError } from '../../util/errors.ts';
+import { onceFor } from '../../util/once.ts';
 import type { ActContext } from '../operation/context.ts';
 import { refuseOtherInstance, findCurrentCopy } from '../operation/current-copy.ts';
-import { observeGuestFresh } from '../operation/observe-fresh.ts';
+import { observeGuestsFresh } from '../operation/observe-fresh.ts';
 
 export interface GuestBackups {
   readonly current: Copy;
@@ -43,6 +50,57 @@ export function listingNode({ nodes }: GuestBackups, volid: string): string {
   return node;
 }
 
+/** What the listings of several guests share, so that the cluster and each storage are read once. */
+export interface BackupSurvey {
+  /** When the cluster had been read, epoch ms. */
+  readonly at: number;
+  readonly observation: Observation;
+  /** The views, with the hosts of the storages. */
+  readonly clusters: Observation['clusters'];
+  readonly detourOf: (guest: ProtectedGuest, cluster: string) => Promise<ClusterView | null>;
+  readonly readsOf: (view: ClusterView) => BackupStorageInput['api'];
+}
+
+/** Observes the guests once. Their storages are listed when the first guest needs them. */
+export async function surveyBackups(
+  context: ActContext,
+  guests: readonly ProtectedGuest[],
+): Promise<BackupSurvey> {
+  const { apis, runtime, signal } = context;
+  const observation = await observeGuestsFresh(context, guests, { backups: false });
+  const state = context.state.read();
+  const subjects = guests.map((guest) => ({
+    guest,
+    current: copiesOf(guest, observation, state.containers[guest.name]).current,
+  }));
+  const { clusters } = await withStorageHosts({ ...context, state }, observation, subjects);
+  const readsOf = onceFor(
+    ({ cluster }: ClusterView) => {
+      const api = apis.get(cluster);
+      if (api === undefined) throw new Error(`bug: cluster ${cluster} has a view, but no API`);
+      return sharedReads(api);
+    },
+    ({ cluster, at }) => [cluster, at],
+  );
+  // The nodes' clocks are compared with the time of their view, so they cannot be read later.
+  const quorate = Object.values(clusters).filter(({ via }) => via !== null);
+  await Promise.all(quorate.map((view) => readClockOffsets({ api: readsOf(view), view, signal })));
+  const detourOf = onceFor(
+    (guest: ProtectedGuest, cluster: string) => viewForBackups(context, observation, guest, cluster),
+    (guest, cluster) => [cluster, ...new Set([guest, ...guest.nodes].map((place) => place.cluster))],
+  );
+  return { at: runtime.clock.now(), observation, clusters, detourOf, readsOf };
+}
+
+interface ListOptions {
+  readonly despiteOutage?: boolean;
+  readonly all?: boolean;
+  readonly own?: boolean;
+  readonly requested?: string;
+  /** A survey that includes the guest. Default: a new one. */
+  readonly survey?: BackupSurvey;
+}
+
 /**
  * Throws InconclusiveError without a quorate view, and FailedError if the guest is not in the cluster or no responding
  * node can list any of its backup storages. `despiteOutage`: without a quorate view, any node that responds is asked for
@@ -52,31 +110,24 @@ export function listingNode({ nodes }: GuestBackups, volid: string): string {
 export async function listGuestBackups(
   context: ActContext,
   guest: ProtectedGuest,
-  {
-    despiteOutage = false,
-    all = true,
-    own = false,
-    requested,
-  }: { despiteOutage?: boolean; all?: boolean; own?: boolean; requested?: string } = {},
+  { despiteOutage = false, all = true, own = false, requested, survey }: ListOptions = {},
 ): Promise<GuestBackups> {
   const { name, vmid } = guest;
-  const observation = await observeGuestFresh(context, guest, { backups: false });
+  const { observation, clusters, detourOf, readsOf } = survey ?? (await surveyBackups(context, [guest]));
   if (!despiteOutage) refuseOtherInstance(context, guest, observation);
   const state = context.state.read();
   const record = state.containers[name];
   const known = record?.current ?? null;
   const isCutOff = despiteOutage && known !== null && observation.clusters[known.cluster]?.via == null;
-  const detour = isCutOff ? await viewForBackups(context, observation, guest, known.cluster) : null;
+  const detour = isCutOff ? await detourOf(guest, known.cluster) : null;
   const { current, problems } =
     isCutOff && detour !== null
       ? { current: known, problems: [] }
       : findCurrentCopy(context, guest, observation);
   const { cluster } = detour ?? current;
-  const { clusters } = await withStorageHosts({ ...context, state }, observation, [{ guest, current }]);
   const view = detour !== null && clusters[cluster]?.via == null ? detour : clusters[cluster];
-  const api = context.apis.get(cluster);
-  if (view === undefined || api === undefined)
-    throw new FailedError(`${name}: cluster ${cluster} is no longer in the inventory`);
+  if (view === undefined) throw new FailedError(`${name}: cluster ${cluster} is no longer in the inventory`);
+  const api = readsOf(view);
   const macs = knownMacs(guest, current, observation, record);
   const vmids = vmidsEverUsed(guest, current);
   const search = {

@@ -11,10 +11,15 @@ import { MINUTE_MS } from '../../util/units.ts';
 import { removeEach, type RemovalResult } from '../operation/batch-removal.ts';
 import type { ActContext } from '../operation/context.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { listingNode, type GuestBackups } from './list.ts';
+import { listingNode, type BackupSurvey, type GuestBackups } from './list.ts';
 
 /** Removing even a large file is quick, and a backup server only removes a reference. */
 const REMOVAL_LIMIT_MS = 10 * MINUTE_MS;
+
+/** After a minute, a guest may have moved, or lost a backup that the plan would count as kept. */
+export function isTooOldToPrune({ runtime }: Pick<ActContext, 'runtime'>, { at }: BackupSurvey): boolean {
+  return runtime.clock.now() - at > MINUTE_MS;
+}
 
 /** Plans which backups to remove, and why the others are kept. Throws BlockedError if the current copy is ambiguous. */
 export function planPrune(
@@ -75,7 +80,7 @@ async function removeBackup(
   const { current } = found;
   const node = listingNode(found, volid);
   const api = await quorateApi(context, current.cluster);
-  const entry = await findListedBackup(context, api, node, volid);
+  const entry = await findListedBackup(context, api, found, volid);
   if (entry === undefined) return `${volid} was already removed`;
   // The decision is some seconds old, and the backup may have come into use since.
   if (entry.protected) throw new FailedError('the backup is now protected');
@@ -103,12 +108,18 @@ async function removeBackup(
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     // Whatever happened to the request, all that matters is whether the backup still exists.
-    if ((await findListedBackup(context, api, node, volid)) !== undefined) throw error;
+    if ((await findListedBackup(context, api, found, volid)) !== undefined) throw error;
   }
   return `${volid} removed`;
 }
 
-async function findListedBackup({ signal }: OperationContext, api: PveApi, node: string, volid: string) {
-  const listed = await api.backups(node, storageOf(volid), { signal });
+async function findListedBackup(
+  { signal }: OperationContext,
+  api: PveApi,
+  found: GuestBackups,
+  volid: string,
+) {
+  const vmid = found.backups.find((b) => b.volid === volid)?.vmid;
+  const listed = await api.backups(listingNode(found, volid), storageOf(volid), { signal, vmid });
   return listed.find((b) => b.volid === volid);
 }
