@@ -23,12 +23,15 @@ export async function endHold(
   context: ActContext,
   { dryRun }: { readonly dryRun: boolean },
 ): Promise<string[]> {
-  const { inventory, apis, state, runtime, signal } = context;
   const minority = heldMinority(context);
-  if (minority !== null)
-    return dryRun
-      ? [wouldEnd(minority.node)]
-      : [...(await answerHoldNow(context, true)).blocked, hasEnded(minority.node)];
+  if (minority === null) return endWaitForPeer(context, dryRun);
+  return dryRun
+    ? [wouldEnd(minority.node)]
+    : [...(await answerHoldNow(context, true)).blocked, hasEnded(minority.node)];
+}
+
+async function endWaitForPeer(context: ActContext, dryRun: boolean): Promise<string[]> {
+  const { inventory, apis, state, runtime, signal } = context;
   const isHeld = (await heldSince(state.dir, runtime)) !== null;
   const nodes = isHeld ? twoNodesOf(state.read(), readMembership().node) : null;
   const api = apis.get(nodes?.cluster ?? '');

@@ -28,8 +28,8 @@ export function startGuests(world: World, node: string): void {
     const vmids = answer?.vmids ?? [];
     if (vmids.join() !== sent) {
       [sent, isStarting] = [vmids.join(), true];
-      const done = (): void => void (isStarting = false);
-      startAll(world, node, vmids).ended.then(done, done);
+      const release = (): void => void (isStarting = false);
+      startAll(world, node, vmids).ended.then(release, release);
     }
     return true;
   };

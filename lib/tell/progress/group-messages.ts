@@ -72,9 +72,11 @@ export function nextSteps(all: readonly GuestMessage[]): string[] {
     );
     names.set(common, (names.get(common) ?? new Set()).add(container ?? ''));
   }
-  return [...names].map(([next, those]) =>
+  const steps = [...names].map(([next, those]) =>
     next.replaceAll(/(`proxwarden \w+ )…/g, (_, command: string) => `${command}${[...those].join(' ')}`),
   );
+  // A step that already names several guests is the same for each.
+  return [...new Set(steps)];
 }
 
 function predicateOf({ container, title }: GuestMessage): string {

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { RunningCopy } from '../../../lib/lab/types.ts';
+import { ANSWER_SECONDS } from '../../../lib/model/cluster/boot-hold.ts';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import { assertRecovers } from '../../support/harness/recovery.ts';
 import { passes } from '../../support/harness/routes.ts';
@@ -93,12 +94,14 @@ function* healing({ nodes, containers }: RandomWorld, { labs }: Stage): Generato
 }
 
 /**
- * Replaces the general check of invariant 1 by one that allows the two risks that `audit` states: a guest that keeps
- * `onboot=1` is started by a boot, or a node is powered on after a confirmation while the other one cannot see that.
+ * Replaces the general check of invariant 1 by one that allows two copies where no information has passed: the boot
+ * hold has waited in vain before it starts a guest with `onboot=1`, or a node is powered on after a confirmation while
+ * the other one cannot see that, not even on the backup storage.
  */
 function watchForTwoCopies({ nodes, containers, mutual }: RandomWorld, stage: Stage): void {
   const { labs, machines, network, rules } = stage;
   const isStartedByBoot = ({ node, vmid }: RunningCopy): boolean =>
+    stage.clock.now() - (machines.bootOf(node) ?? -Infinity) >= ANSWER_SECONDS * 1000 &&
     labs
       .of(node)
       .events.findLast(({ text }) => text.includes(` ${vmid} (`) && text.includes(' started by '))
@@ -111,7 +114,8 @@ function watchForTwoCopies({ nodes, containers, mutual }: RandomWorld, stage: St
       (machines.bootOf(from) ?? Infinity) <= at &&
       at <= (machines.bootOf(node) ?? -Infinity) &&
       !passes(from, { what: 'api', node }, labs.all, network) &&
-      !passes(from, { what: 'ping', node }, labs.all, network)
+      !passes(from, { what: 'ping', node }, labs.all, network) &&
+      !passes(node, { what: 'storage', node: from }, labs.all, network)
     );
   };
   const twice = new Set<string>();

@@ -178,6 +178,7 @@ function build(drawn: Draw, mode: 'manual' | 'automatic' | 'mutual'): RandomWorl
     nodes: SITES.map(({ node }) => node),
     containers: guests,
     prepared: [
+      ...(isMutual ? SITES.map(({ node }) => `boot hold of ${node} installed`) : []),
       ...(isMutual ? ['cron on pve1 pve2', 'join'] : []),
       ...(drawn.standby ? ['wait 1m'] : []),
       ...(isPair ? SITES : []).flatMap(({ node }) => [

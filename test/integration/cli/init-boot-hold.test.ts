@@ -36,5 +36,24 @@ test('without a root shell the boot hold is a command to paste, which --yes neit
     cluster: '',
     flags: { passwordFile, yes: true },
   });
-  assert.deepEqual(printed, [removeHoldCommand()]);
+  assert.equal(printed.at(-1), removeHoldCommand());
+  assert.match(printed[0] ?? '', /^To remove the boot hold/);
+});
+
+test('`uninstall --cluster` keeps the boot hold while another host has a token', async (t) => {
+  const { initContext, passwordFile } = await rootStage(t);
+  const [first, second] = ['first', 'second'].map((host) => initContext(host, { passwordFile, yes: true }));
+  assert.ok(first !== undefined && second !== undefined);
+  await init(first);
+  await init(second);
+  let printed = '';
+  const print = (text: string): void => void (printed += text);
+  await uninstallFromCluster({
+    ...second,
+    invocation: { ...second.invocation, io: { ...second.invocation.io, out: print, err: print } },
+    inventory: loadInventory(second.dir, { env: {} }),
+    cluster: '',
+    flags: { passwordFile, yes: true },
+  });
+  assert.match(printed, /The boot hold stays, because another ProxWarden host/);
 });

@@ -1,14 +1,15 @@
 /** What an upgrade of the package does to the installed units and the boot hold. */
 
 import assert from 'node:assert/strict';
-import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { managedFileStatus, writeManagedFile } from '../../../lib/features/setup/install/managed-files.ts';
+import { addPairHold, lacksPairHold, removePairHold } from '../../../lib/features/setup/install/pair-hold.ts';
 import { refreshFiles, RELEASED_HOLDS } from '../../../lib/features/setup/install/refresh.ts';
 import { serviceFiles, type ServiceConfig } from '../../../lib/features/setup/install/service-files.ts';
 import { fileDigest } from '../../../lib/inventory/read/clone.ts';
-import { HOLD_FILE, HOLD_TEXT } from '../../../lib/model/cluster/boot-hold.ts';
+import { HOLD_FILE, HOLD_TEXT, PAIR_FILE } from '../../../lib/model/cluster/boot-hold.ts';
 import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 const JOB: ServiceConfig = {
@@ -58,11 +59,32 @@ test('a refresh replaces a released boot hold, keeps an edited one, and installs
   const etc = tempFolder(t);
   const [dir, hold] = [join(etc, 'systemd/system'), join(etc, HOLD_FILE)];
   assert.deepEqual([refreshFiles(dir, JOB.program), readdirSync(etc)], [NOTHING, []]);
-  cpSync('test/integration/state/read-back/c18a7e07/proxwarden-boot-hold.conf', hold);
-  refreshFiles(dir, JOB.program);
-  assert.equal(readFileSync(hold, 'utf8'), HOLD_TEXT);
+  for (const release of ['c18a7e07', '6b7da8f78']) {
+    cpSync(`test/integration/state/read-back/${release}/proxwarden-boot-hold.conf`, hold);
+    refreshFiles(dir, JOB.program);
+    assert.equal(readFileSync(hold, 'utf8'), HOLD_TEXT);
+  }
   const digest = fileDigest(hold) ?? '';
   assert.ok(RELEASED_HOLDS.includes(digest), `add ${digest} to RELEASED_HOLDS, for the next upgrade`);
   writeFileSync(hold, `${HOLD_TEXT}# mine\n`);
   assert.deepEqual(refreshFiles(dir, JOB.program), { written: [], kept: [hold] });
+});
+
+test('the hold of a mutual pair is added once, and removed unless it was edited', (t) => {
+  const etc = tempFolder(t);
+  const [dir, hold, pair] = [join(etc, 'systemd/system'), join(etc, HOLD_FILE), join(etc, PAIR_FILE)];
+  assert.equal(lacksPairHold(dir), false, 'this is no node');
+  mkdirSync(join(etc, 'pve'));
+  assert.deepEqual([lacksPairHold(dir), removePairHold(dir)], [true, []]);
+  assert.deepEqual([addPairHold(dir, '/srv/100% a'), addPairHold(dir, '/srv/100% a')], [[hold, pair], []]);
+  assert.deepEqual([lacksPairHold(dir), readFileSync(hold, 'utf8')], [false, HOLD_TEXT]);
+  assert.match(readFileSync(pair, 'utf8'), /^Environment="PROXWARDEN_PAIR_STATE=\/srv\/100%% a"$/m);
+  assert.deepEqual(removePairHold(dir), [hold, pair]);
+
+  addPairHold(dir, '/srv/state');
+  appendFileSync(hold, '# mine\n');
+  assert.deepEqual([addPairHold(dir, '/srv/other'), removePairHold(dir)], [[pair], [pair]]);
+  mkdirSync(join(etc, 'corosync'));
+  writeFileSync(join(etc, 'corosync/corosync.conf'), '');
+  assert.equal(lacksPairHold(dir), false, 'this node is in a cluster');
 });

@@ -1,7 +1,7 @@
 /** The boot hold never keeps a node from starting its guests, or from shutting down. */
 
 import assert from 'node:assert/strict';
-import { HOLD_FILE, HOLD_SECONDS } from '../../../lib/model/cluster/boot-hold.ts';
+import { ANSWER_SECONDS, HOLD_FILE, HOLD_SECONDS } from '../../../lib/model/cluster/boot-hold.ts';
 import { expectLog, installHold, untilHeld, WRITEBACK_SECONDS } from '../boot-hold.ts';
 import { CLUSTER } from '../proxwarden.ts';
 import { Sequence } from '../sequence.ts';
@@ -51,8 +51,9 @@ export const bootHold = new Sequence(
       assert.deepEqual(web.copies(), []);
       const start = now();
       await root('pvecm expected 1', (lab) => lab.expectOne(home));
-      await web.expect({ node: home }, { seconds: 120 });
-      assert.ok(now() - start >= (HOLD_SECONDS - 1) * 1000);
+      // No ProxWarden on this node answers the hold.
+      await web.expect({ node: home }, { seconds: ANSWER_SECONDS + 120 });
+      assert.ok(now() - start >= (ANSWER_SECONDS - 1) * 1000);
       await expectLog(context, home, 'starting guests');
     });
 

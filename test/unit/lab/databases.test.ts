@@ -98,10 +98,12 @@ test('a manual start beside the outdated original does not count as the known ri
   );
 });
 
-test('with a QDevice the outdated node gets quorum alone, even with the boot hold, and shows its old configs', async () => {
+test('with a QDevice the outdated node gets quorum alone, and an unanswered boot hold only delays its old guests', async () => {
   const bench = await afterFailoverAndPowerCut({ world: WITH_QDEVICE });
   bench.lab.setBootHold('pve1', true);
   await boot(bench, 0, ['pve1']);
+  assert.deepEqual(copiesOf(bench), []);
+  await bench.clock.advance(3 * MINUTE_MS);
   assert.deepEqual(copiesOf(bench), ['pve1/101']);
   assert.deepEqual(configsOf(bench), [101]);
   assert.deepEqual(await bench.data('pve1', 'GET', '/cluster/ha/resources'), []);

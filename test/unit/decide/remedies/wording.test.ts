@@ -33,7 +33,6 @@ const OTHER_USES: Readonly<Record<string, readonly string[]>> = {
     'inventory/schema/file.ts',
     'features/setup/inventory/draft/text.ts',
     'features/doctor/decide/cluster/cluster.ts',
-    'features/doctor/decide/cluster/watchdog.ts',
     'features/doctor/tell/consequences.ts',
   ],
   "removes the owner's HA entry for a protected guest, in a layer that cannot import the remedies": [
