@@ -63,7 +63,7 @@ export async function applyBootRule(
   const due = dueCopies(situation, own);
   const witness: Witness =
     minority !== null && search !== null
-      ? await storageWitness(context, situation, { ...minority, ...search, due }, isAnswered)
+      ? await storageWitness(context, situation, { ...minority, ...search, due, bootedAt }, isAnswered)
       : { isAnswered, doubtAbout: (one) => peer && doubtInPair(situation, { peer, bootedAt }, one) };
   const upMs = situation.now - bootedAt;
   const result = await settle(context, { ...situation, ...witness, upMs }, own, due);
@@ -87,7 +87,7 @@ export async function applyBootRule(
 async function storageWitness(
   context: ActContext,
   situation: Situation,
-  found: Minority & BackupSearch & { readonly due: readonly DueCopy[] },
+  found: Minority & BackupSearch & { readonly due: readonly DueCopy[]; readonly bootedAt: number },
   isConfirmed: boolean,
 ): Promise<Witness> {
   const { apis, signal, runtime } = context;

@@ -6,6 +6,7 @@ import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
 import { listed } from '../../util/text.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 import { peerClaim } from '../copies/peer-claim.ts';
 import type { DueCopy } from './boot-rule.ts';
 
@@ -19,27 +20,32 @@ export interface StorageWitness {
   readonly unread: readonly string[];
   /** The storages that do not take a mark. */
   readonly refusing: readonly string[];
+  readonly bootedAt: number;
 }
+
+/** Too short for another node to boot, take the guests over, and fail again. */
+const REBOOT_MS = 5 * MINUTE_MS;
 
 /** Null: the guest's backup storages would show a failover. */
 export function doubtInCluster(
   { observation, state }: Situation,
-  { absent, backups, unlisted, unread, refusing }: StorageWitness,
+  { absent, backups, unlisted, unread, refusing, bootedAt }: StorageWitness,
   { guest, copy: { cluster, node } }: DueCopy,
 ): string | null {
   const storages = backupStoragesIn(guest, cluster);
   const views = observation.clusters[cluster]?.storages ?? [];
   if (unread[0] !== undefined) return unread[0];
   const shared = storages.filter((name) => views.every(({ storage, shared: is }) => storage !== name || is));
-  // A directory whose mount is missing lists no backup.
-  const silent = shared.filter(
-    (name) => unlisted.includes(name) || !backups.some(({ storage }) => storage === name),
-  );
+  const silent = shared.filter((name) => unlisted.includes(name));
   if (silent.length > 0) return `the backups on ${listed(silent)} cannot be listed`;
+  // A directory whose mount is missing looks empty. A spare storage may really be.
+  const [main] = shared;
+  if (main !== undefined && !backups.some(({ storage }) => storage === main))
+    return `${main} lists no backup`;
   const blind = storages.find((name) => !shared.includes(name) || refusing.includes(name));
-  // The absent nodes had left first. So they have no witness either, and would have asked the owner.
-  const lastMembers = state.ownNode?.quorum?.online;
-  if (blind === undefined || lastMembers?.every((member) => !absent.includes(member)) === true) return null;
+  const { quorum, polledAt = -Infinity } = state.ownNode ?? {};
+  const wasLast = quorum?.online.every((member) => !absent.includes(member)) === true;
+  if (blind === undefined || (wasLast && Math.abs(bootedAt - polledAt) <= REBOOT_MS)) return null;
   return refusing.includes(blind)
     ? `${blind} cannot be written`
     : `${node} shares no backup storage with ${listed(absent)}`;

@@ -53,14 +53,18 @@ for (const seed of seeds)
 
         for (const name of MACHINES) await machines.boot(name);
         const { names } = house.home;
-        if (!(await house.runWithin(12, ...names))) await house.obey('pve2');
+        await house.runWithin(12, ...names);
+        await house.step(2);
+        assert.deepEqual(unexcused, [], 'originals have started with old data');
+        if (house.staleStarts.length > 0) return;
+        // The unprivileged service of a pair cannot unlock what an interrupted restore or backup has left.
+        if (layout === 'pair' && typeof failover === 'number' && house.home.down.length > 0)
+          return assert.notDeepEqual(house.advised, []);
+        if (house.home.down.length > 0) await house.obey('pve2');
         assert.ok(
           await house.runWithin(8, ...names),
           `all machines are on, but not ${house.home.down.join()}`,
         );
-        await house.step(2);
-        assert.deepEqual(unexcused, [], 'originals have started with old data');
-        if (house.staleStarts.length > 0) return;
         for (const [n, place] of house.where(...names).entries())
           assert.match(place, house.replaced.has(names[n] ?? '') ? /^pve\d\/\d{7,}$/ : /^pve\d\/\d+$/);
       }));

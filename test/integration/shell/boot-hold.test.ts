@@ -244,6 +244,29 @@ for (const [title, events, second] of [
 ] as const)
   test(title, async (t) => assert.equal((await boot(t, events)).second, second));
 
+test('a hold that was installed on a running node does not count as waiting', async (t) => {
+  const { dir, order } = clusterNode(t);
+  await order('install-hold');
+  mkdirSync(join(dir, 'usr/bin'), { recursive: true });
+  const isHolding = (state: string): boolean => {
+    writeFileSync(join(dir, 'usr/bin/systemctl'), `#!/bin/sh\necho ${state}\n`, { mode: 0o755 });
+    return systemNode(dir).isHolding();
+  };
+  assert.deepEqual(['inactive', 'activating', 'active', 'failed'].map(isHolding), [true, true, false, false]);
+});
+
+test('a shutdown during the hold shuts the guests down, and a later one leaves that to the unit', async (t) => {
+  const { dir, path, order, file } = clusterNode(t);
+  await order('install-hold');
+  const [, script = ''] = /^ExecStopPost=-\/bin\/sh -c "(.*)"$/m.exec(readFileSync(file, 'utf8')) ?? [];
+  for (const before of ['', `touch .${CLEARED_FILE};`])
+    execFileSync('/bin/sh', ['-c', before + script.replace('/run/', 'run/')], {
+      cwd: dir,
+      env: { PATH: path },
+    });
+  assert.match(readFileSync(join(dir, 'pvesh.log'), 'utf8'), /^.*localhost\/stopall\n$/);
+});
+
 test('a root shell installs, finds and removes the hold, and the stock ExecStartPre stays', async (t) => {
   const { dir, order, file } = clusterNode(t);
   const quiet = { kind: 'ended', exitCode: 0, output: '' };
@@ -253,7 +276,7 @@ test('a root shell installs, finds and removes the hold, and the stock ExecStart
   );
   assert.deepEqual(await order('greet'), { ...quiet, output: HOLD_INSTALLED });
   // An empty assignment would clear the list.
-  assert.match(readFileSync(file, 'utf8'), /^\[Service\]\nExecStartPre=-\S.*\n$/);
+  assert.match(readFileSync(file, 'utf8'), /^\[Service\]\nExecStartPre=-\S.*\nExecStopPost=-\S.*\n$/);
   assert.deepEqual([await order('remove-hold'), await order('greet')], [quiet, quiet]);
   assert.equal(existsSync(file), false);
   assert.equal(readFileSync(join(dir, 'bin/systemctl.log'), 'utf8'), 'daemon-reload\n'.repeat(3));

@@ -1,8 +1,12 @@
-/** The boot rule in the default setups: no original starts after its failover, and a house with one dead node comes up. */
+/**
+ * The boot rule in the default setups: no original starts after its failover, and a house with one dead node comes up.
+ * `ONLY=WORD` selects stories by their title.
+ */
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { House, type Extras, type Layout } from '../../faults/random/boots/house.ts';
+import { ONLY } from '../../support/switches.ts';
 
 const POWER_CUT = ['kill pve1', 'kill pve2', 2];
 
@@ -13,7 +17,7 @@ function story(
   play: (house: House) => Promise<void>,
   extras: Extras = {},
 ): void {
-  test(title, () =>
+  test(title, { skip: !title.includes(ONLY ?? '') }, () =>
     House.play(layout, extras, async (house) => {
       await play(house);
       assert.deepEqual(house.staleStarts, []);
@@ -86,6 +90,34 @@ describe('a node that has missed a failover', () => {
     assert.ok(await house.runWithin(5, 'dns', 'web', 'db'));
   });
 
+  story('waits although it was the last one on, if it was off for long', 'QDevice, no NAS', async (house) => {
+    await house.step('kill pve2', 2, 'kill pve1', 1, 'revive pve2', 5);
+    await house.type('failover --node pve1');
+    await house.step(2, 'kill pve2', 1, 'revive pve1', 5);
+    assert.deepEqual(
+      [[...house.replaced], house.where('dns', 'web')],
+      [
+        ['dns', 'web'],
+        ['', ''],
+      ],
+    );
+  });
+
+  story('finds a nightly backup of a copy with the same vmid', 'QDevice', async (house) => {
+    house.home.editor.change('web', (entry) => `${entry}    failover: { identity: same-vmid }\n`);
+    await house.step(1);
+    await house.failOver('always /PUT .nodes.pve2.storage.nas.content.* notes=/ answers 500 no notes');
+    await house.step(1, 'back up 103 on nas', 1, 'kill pve2');
+    const { storages } = house.stage.lab;
+    for (const archive of storages.archives) if (archive.vmid === 103) archive.notes = '';
+    await house.step(1, 'revive pve1', 5);
+    assert.match(
+      house.news().at(-1)?.text ?? '',
+      /missed the failover of web|no config for the current copy, CT 103/,
+    );
+    assert.deepEqual(house.where('web'), ['']);
+  });
+
   story('does not take lowered votes for an answer if the NAS knows better', 'two', async (house) => {
     await house.failOver();
     await house.step('kill pve2', 1, 'revive pve1', 3, 'pvecm expected 1 on pve1', 6);
@@ -140,6 +172,18 @@ describe('after a power cut that one node survives', () => {
     await house.step('mount nas');
     assert.ok(await house.runWithin(2, 'dns', 'web'));
   });
+
+  story(
+    'an empty spare storage holds no guest',
+    'QDevice',
+    async (house) => {
+      house.home.editor.change('web', (entry) => `${entry}    backup: { storage: [nas, spare] }\n`);
+      await house.type('init --rights');
+      await house.step(1, ...POWER_CUT, 'revive pve1');
+      assert.ok(await house.runWithin(4, 'dns', 'web'));
+    },
+    { hasSpareStorage: true },
+  );
 
   story(
     'they start in their order',

@@ -141,7 +141,9 @@ test('a nightly backup is tried three times, then once a night, and stop mode on
     attempts: 0,
   });
   const stopping = containerOf({ backup: { mode: 'stop' } });
-  const copying = containerOf({ backup: { mode: 'stop', copy: { nightly: true } } });
+  const copying = containerOf({
+    backup: { mode: 'stop', copy: { from: 'local', keep: 1, nightly: true, bytesPerSecond: 0 } },
+  });
   const startsAt = (hours: number, own = copying): boolean =>
     nightlyStep(own, { dueAt: 0, attempts: 0 }, 0, since + hours * HOUR).starts;
   assert.deepEqual([startsAt(1), startsAt(12), startsAt(1, stopping)], [true, false, false]);

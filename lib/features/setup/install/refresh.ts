@@ -16,7 +16,7 @@ import { serviceFiles, SYNC_FILES, type ServiceConfig, type SyncConfig } from '.
 export const RELEASED_HOLDS: readonly string[] = [
   'f8b52f2b98ac0efac34110c6c64ed587a5af5a9a6b876fcd08a96896ceea0194',
   '1d4f1c506cfce791fb85cf1b98ad9dcb9f898c4c842b6300a1fa7d1c33f023b3',
-  '0bc5f1a8e6a4a234bb24003586f3f1b7a98deeb7d8d15c90e151a15894939a0d',
+  '4149972471a753c3bb921a7e99d9c039280a9c8a8424857ba6dfd72b3ac8386e',
 ];
 
 export interface Refreshed {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { isDrillVmid } from '../../../../lib/model/copies/drill.ts';
 import { commandsOf, stepsOf, type Command } from '../../../compare/steps.ts';
+import { password } from '../../../secrets.ts';
 import { withBlocks } from '../../../support/harness/inventory.ts';
 import { WorldFile } from '../../../support/harness/world.ts';
 import { LOG_LINES, SHOW } from '../../../support/switches.ts';
@@ -28,6 +29,8 @@ export interface Extras {
   readonly gigabytes?: number;
   /** A further protected guest on pve1 has the address of the nodes' gateway. */
   readonly hasGateway?: boolean;
+  /** The NAS has a second storage, `spare`, without backups. */
+  readonly hasSpareStorage?: boolean;
   /** The `startup` of guests, by name. */
   readonly startup?: Readonly<Record<string, string>>;
 }
@@ -59,7 +62,7 @@ guests:
 function worldOf(
   layout: Layout,
   guests: readonly Guest[],
-  { gigabytes = 1, startup = {} }: Extras,
+  { gigabytes = 1, startup = {}, hasSpareStorage }: Extras,
 ): WorldFile {
   const share = { content: ['backup'], shared: true, sizeMiB: 4e6 };
   const shares =
@@ -84,6 +87,7 @@ function worldOf(
         { id: 'local', content: ['backup', 'iso'], sizeMiB: 900_000 },
         { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'], sizeMiB: 900_000 },
         ...shares,
+        ...(hasSpareStorage === true ? [{ ...share, id: 'spare', type: 'nfs', server: '10.0.0.9' }] : []),
       ],
       containers: own.map(({ host, ...guest }) => ({
         ...guest,
@@ -195,8 +199,11 @@ export class House {
       (one) => [new RegExp(`Is \\S*${one} powered off`), home.isOn(one) ? 'no' : 'yes'] as const,
     );
     const hasMissed = node === 'pve1' && this.replaced.size > 0 ? 'yes' : 'no';
-    return atTerminal(stage, line, [...isOff, [/run alone since/, hasMissed], [/./, 'yes']], () =>
-      home.tick(),
+    return atTerminal(
+      stage,
+      line,
+      [...isOff, [/run alone since/, hasMissed], [/Password of root/, password('root')], [/./, 'yes']],
+      () => home.tick(),
     );
   }
 
