@@ -37,6 +37,13 @@ groups:
         annotations:
           summary: '{{ $labels.container }} is unhealthy'
           description: 'Run `proxwarden check-and-failover --dry-run --explain` to see what ProxWarden would do.'
+      - alert: ProxWardenContainerInconclusive
+        expr: proxwarden_container_verdict{verdict="inconclusive"} == 1 and on (container) proxwarden_container_maintenance == 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.container }} may be down'
+          description: 'Its checks are inconclusive, as when one of two nodes has failed. Run `proxwarden status` to see why, and what to do.'
       - alert: ProxWardenHandsOff
         expr: proxwarden_container_hands_off == 1
         labels: { severity: critical }

@@ -31,6 +31,8 @@ export const GuestDay = z.object({
   downMs: z.number().min(0),
   /** During an outage: the time up to which `downMs` includes it, epoch ms. */
   downUntil: z.number().optional(),
+  /** The outages that only the alert about the guest's node has reported, because its cluster had no quorum. */
+  outages: z.array(z.object({ since: z.number(), until: z.number(), node: z.string() })).optional(),
   /** When the last such run was, epoch ms. */
   lastAt: z.number(),
   /**
@@ -53,7 +55,7 @@ export type Day = z.infer<typeof Day>;
 
 /** The same file with fewer fields: for a large fleet this takes a tenth of the time. */
 const DaySummary = Day.extend({
-  containers: z.record(z.string(), GuestDay.pick({ seenMs: true, downMs: true })),
+  containers: z.record(z.string(), GuestDay.pick({ seenMs: true, downMs: true, outages: true })),
 });
 export type DaySummary = z.infer<typeof DaySummary>;
 

@@ -25,6 +25,7 @@ export interface HistoryRow extends FailoverCost {
   readonly [INTERNAL]?: {
     readonly statusLabel: string;
     readonly downSince?: number | undefined;
+    readonly detectedAt?: number | null;
     readonly plannedDownMs?: number | null;
   };
   /** Epoch ms. */
@@ -77,6 +78,7 @@ function rowOf(op: Operation): HistoryRow {
     [INTERNAL]: {
       statusLabel: statusLabel(op),
       downSince: data.downSince,
+      detectedAt: data.detectedAt,
       plannedDownMs: plannedDowntimeMs(op),
     },
     startedAt: op.createdAt,
