@@ -6,11 +6,12 @@ import { fstatSync } from 'node:fs';
 import { constants } from 'node:os';
 import { main } from '../lib/cli/main.ts';
 import { systemRuntime } from '../lib/cli/system-runtime.ts';
+import { writeInBackground } from '../lib/cli/terminal/background-output.ts';
 import { colorize, supportsColor } from '../lib/cli/terminal/color.ts';
 import { openWaitLine } from '../lib/cli/terminal/wait-line.ts';
 import { FORWARDED_STOP, runSelfAs } from '../lib/system/as-user.ts';
 import { isUtf8, toAscii } from '../lib/tell/formats/ascii.ts';
-import { EXIT, messageOf, type ExitCode } from '../lib/util/errors.ts';
+import { errnoOf, EXIT, messageOf, type ExitCode } from '../lib/util/errors.ts';
 import { redact } from '../lib/util/redact.ts';
 import { oneLine } from '../lib/util/text.ts';
 import { COMMANDS } from './commands.ts';
@@ -43,11 +44,16 @@ let unsaid = false;
  * Records that output could not be written. A closed pipe, as in `proxwarden check-and-failover | head -1`, is
  * harmless. With a log on a full disk, the operator would miss messages.
  */
-function noteFailure(error: NodeJS.ErrnoException | null | undefined): void {
-  if (error != null && error.code !== 'EPIPE') unsaid = true;
+function noteFailure(error: unknown): void {
+  if (error != null && errnoOf(error) !== 'EPIPE') unsaid = true;
 }
 // An output error never interrupts the command.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', noteFailure);
+// A script runs no operation itself, and its output must keep its place among that of its children.
+const terminalsWritten = writeInBackground(
+  process.argv[2] === 'script' ? [] : [process.stdout, process.stderr].filter(({ isTTY }) => isTTY),
+  noteFailure,
+);
 
 // The runners of Gitea and Forgejo give a job a terminal, but it only fills a log.
 if (process.env['GITHUB_ACTIONS'] === 'true')
@@ -101,8 +107,9 @@ void run(process.argv.slice(2), COMMANDS, {
 }).then(end);
 
 /** A callback instead of top-level `await`, since the bundle is CommonJS (build.mjs). */
-function end(code: ExitCode): void {
+async function end(code: ExitCode): Promise<void> {
   process.exitCode = code;
+  await terminalsWritten();
   // A pending DNS lookup or connection can't be cancelled, and would keep the process alive for seconds.
   process.stdout.write('', (outError) =>
     process.stderr.write('', (errError) => {
