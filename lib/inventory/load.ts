@@ -9,6 +9,7 @@ import { parseInventoryFile, type ParsedFile } from './read/parsed-file.ts';
 import { MAX_YAML_NODES, readYaml, type JsonMap } from './read/yaml.ts';
 import { resolveClusters } from './resolve/clusters.ts';
 import { checkDependencies } from './resolve/dependencies.ts';
+import { rawGuestEntries } from './resolve/entries.ts';
 import { HookLists, resolveLimits } from './resolve/global-settings.ts';
 import { resolveGuests } from './resolve/guests.ts';
 import { resolveKeepApart } from './resolve/keep-apart.ts';
@@ -21,6 +22,9 @@ import { allowedPrograms, FileFinder, type FileLookup } from './resolve/programs
 import { VmidClaims } from './resolve/vmids.ts';
 
 export { InventoryError, type InventoryProblem } from './problems.ts';
+
+/** Ten times what is tested in the lab. Each guest costs far more memory than its entry. */
+const MAX_GUESTS = 5_000;
 
 export interface LoadOptions {
   readonly env?: Readonly<Record<string, string | undefined>>;
@@ -70,13 +74,23 @@ export function assembleInventory(
   const written: RawFile[] = [];
   let incomplete = problems.length > 0;
   let nodes = MAX_YAML_NODES;
+  let guests = 0;
   for (const { file, text } of sources) {
-    if (nodes < 0) {
+    if (nodes < 0 || guests > MAX_GUESTS) {
       written.push({ file, data: undefined, problems: [] });
       continue;
     }
     const yaml = readYaml(file, text, nodes);
     nodes -= yaml.nodes;
+    guests += rawGuestEntries(yaml.data).length;
+    if (guests > MAX_GUESTS) {
+      const message = `brings the inventory to more than ${MAX_GUESTS} guests`;
+      const problem = { file, line: 0, col: 0, path: '', message, fix: 'split it into several inventories' };
+      written.push({ file, data: undefined, problems: [problem] });
+      problems.push(problem);
+      incomplete = true;
+      continue;
+    }
     written.push({ file, data: yaml.data, problems: yaml.problems });
     problems.push(...maskLiteralSecrets(yaml.problems, yaml.data));
     const read = yaml.data === undefined ? undefined : parseInventoryFile(file, yaml, yaml.data);

@@ -21,6 +21,20 @@ test('a huge number of unknown keys is refused quickly, and the inventory files 
   assert.match(linesIn(many).join(), /contains more than 4 MiB of inventory files/);
 });
 
+test('an inventory may have 5,000 guests, and is refused at the file that adds more', (t) => {
+  const guestsFrom = (first: number, length: number): string => {
+    const entries = Array.from({ length }, (_, i) => `  g${first + i}: { vmid: ${first + i}, mode: off }\n`);
+    return `cluster: home\nguests:\n${entries.join('')}`;
+  };
+  const files = { 'a.yaml': HEAD, 'b.yaml': guestsFrom(1000, 3000), 'c.yaml': guestsFrom(4000, 2000) };
+  assert.equal(Object.keys(loadInventory(folder(t, files)).guests).length, 5000);
+  const lines = linesIn(
+    folder(t, { ...files, 'd.yaml': guestsFrom(6000, 1), 'e.yaml': guestsFrom(6001, 1) }),
+  );
+  assert.equal(lines.length, 1);
+  assert.match(lines.join(), /brings the inventory to more than 5000 guests/);
+});
+
 test('a program that was replaced by a link after the inventory was loaded is not run', (t) => {
   const dir = realpathSync(folder(t, { 'hooks/a': '#!/bin/sh\n' }));
   const path = join(dir, 'hooks', 'a');
