@@ -18,7 +18,7 @@ const RESULTS: Readonly<Record<string, RegExp>> = {
   'restore db': /CT 901/,
   validate: /gains protection\nwiki/,
   'failover web --plan ': /web is running on pve3/,
-  'lab down\n': /the lab is down/,
+  'lab down && unset': /the lab is down/,
 };
 
 /** Prints the changed files, and the guests of the lab. */
@@ -56,6 +56,8 @@ test('the four uses of the README work in the lab, and each block is safe to pas
   for (const [, language, block = ''] of text.matchAll(/```(sh|js)\n(.*?)\n```/gs)) {
     if (language === 'js') {
       writeFileSync(join(cwd, /Save this as `(.*?)`/.exec(text)?.[1] ?? ''), block);
+      const stray = enter('(cd ~ && proxwarden validate)');
+      assert.equal(stray.code, 2, `the lab's inventory applies outside the clone: ${stray.output}`);
       const lost = enter(`(cd ~ && unset PROXWARDEN_INVENTORY && proxwarden script ${cwd}/recover.mjs)`);
       assert.match(lost.output, /inventory/, 'the script shows the error of its step');
       continue;
@@ -79,9 +81,9 @@ test('the four uses of the README work in the lab, and each block is safe to pas
   for (const [part, result] of Object.entries(RESULTS))
     assert.match(outputs.find(([line]) => line.includes(part))?.[1] ?? '', result, part);
 
-  const elsewhere = enter(
-    `unset PROXWARDEN_INVENTORY; proxwarden ${lab} && cd ~ && proxwarden lab break web`,
-  );
+  assert.equal(enter('printenv PROXWARDEN_INVENTORY').output, '');
+
+  const elsewhere = enter(`proxwarden ${lab} && cd ~ && proxwarden lab break web`);
   const [, advice = 'false'] = /`(export .*?)`/.exec(elsewhere.output) ?? [];
   assert.equal(enter(`cd ~ && ${advice} && proxwarden lab break web`).code, 0, elsewhere.output);
 });

@@ -75,7 +75,7 @@ const endpoints = [6, 16, 26].map((offset) => `https://127.0.0.1:${stage.portBas
 const pin = new X509Certificate(readFileSync(join(stage.dir, '.lab', 'ca.pem'))).fingerprint256;
 await $`proxwarden init --endpoint ${endpoints} --fingerprint ${pin} --password-file password --yes`;
 await $`cron`;
-const recipe = fromManual(/```sh\napt install git\n([^`]*)```/).replace('REPOSITORY_URL', SSH_URL);
+const recipe = fromManual(/```sh\napt install git\n([^`]*)```/).replace('INVENTORY_URL', SSH_URL);
 const { stderr: shown } = await $`sh -ec ${recipe}`.nothrow();
 const keys = [...shown.matchAll(/(read-only|write access):\s+(ssh-.*)/g)];
 assert.equal(keys.length, 2, shown);
