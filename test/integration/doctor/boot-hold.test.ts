@@ -30,7 +30,7 @@ test('the boot hold is not verified without a root shell', async () => {
 test('a root shell finds the nodes that lack the boot hold', async () => {
   const { ids, audit, safe } = await risksOf(withHoldOn('pve1', 'pve3', 'pve4', 'pve5', 'pve6', 'pve7'));
   assert.deepEqual([ids, safe], [['boot-hold-missing'], ['ct1', 'ct3', 'ct4', 'ct5', 'ct6', 'ct7']]);
-  assert.match(audit[0]?.text ?? '', /not installed on pve2:/);
+  assert.match(audit[0]?.text ?? '', /missing or outdated on pve2:/);
   assert.deepEqual(audit[0]?.commands, ['proxwarden init --boot-hold']);
 });
 
