@@ -5,7 +5,7 @@
 
 import { withSession, type Session } from '../../lib/cli/session.ts';
 import { undecidedGuests } from '../../lib/decide/health/undecided.ts';
-import { createNotice } from '../../lib/tell/notify/notices.ts';
+import { createNotice } from '../../lib/tell/notify/facts/notices.ts';
 import { EXIT, type ExitCode } from '../../lib/util/errors.ts';
 import { pollUntil } from '../../lib/util/poll.ts';
 import { listed } from '../../lib/util/text.ts';

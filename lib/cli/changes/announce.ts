@@ -4,7 +4,7 @@ import { InventoryError } from '../../inventory/problems.ts';
 import type { ConditionKey } from '../../model/conditions.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { memberName, ownMember } from '../../model/inventory/mutual.ts';
-import { noticeOf } from '../../tell/notify/event-notices.ts';
+import { noticeOf } from '../../tell/notify/events/event-notices.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../locate/directories.ts';

@@ -28,10 +28,10 @@ import {
 import { quorateMembers } from '../../state/on-nodes/lone-record.ts';
 import { hasEarlierFormat, openState, type StateStore } from '../../state/store.ts';
 import { localCopyOf } from '../../system/shared-files.ts';
-import { asPast } from '../../tell/notify/at-delivery.ts';
-import type { Notice } from '../../tell/notify/notices.ts';
+import type { Notice } from '../../tell/notify/facts/notices.ts';
 import type { Notifier } from '../../tell/notify/notifier.ts';
-import { openOutbox, usableOutbox, type OutboxEntry } from '../../tell/notify/outbox.ts';
+import { openOutbox, usableOutbox, type OutboxEntry } from '../../tell/notify/queue/outbox.ts';
+import { asPast } from '../../tell/notify/wording/at-delivery.ts';
 import { fileExists, isOnClusterFs, settleReplacements } from '../../util/cluster-files.ts';
 import { createDirectory } from '../../util/directory.ts';
 import { LockedError, StateError } from '../../util/errors.ts';

@@ -14,10 +14,10 @@ import {
   upgradeWaitFile,
 } from '../../state/on-nodes/upgrade.ts';
 import { openState, type StateStore } from '../../state/store.ts';
-import type { Alert } from '../../tell/notify/notices.ts';
-import { reconcileAlerts } from '../../tell/notify/reconcile-alerts.ts';
+import { outdatedNodeAlert, unfinishedUpgradeAlert } from '../../tell/notify/conditions/upgrade-alerts.ts';
+import type { Alert } from '../../tell/notify/facts/notices.ts';
+import { reconcileAlerts } from '../../tell/notify/ledger/reconcile-alerts.ts';
 import { sendOnlyAlert } from '../../tell/notify/send-alerts.ts';
-import { outdatedNodeAlert, unfinishedUpgradeAlert } from '../../tell/notify/upgrade-alerts.ts';
 import { stateDir } from '../locate/directories.ts';
 import { copySharedFiles, markLoneQuorum } from '../open/local-record.ts';
 import type { UpgradeObstacle } from '../open/upgrade.ts';

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { beginOperation, executeOperation } from '../../../lib/act/failover/execute.ts';
 import { failoverUnderWay } from '../../../lib/act/operation/running.ts';
 import { decideFailback } from '../../../lib/act/run/request.ts';
-import { noticeOf } from '../../../lib/tell/notify/event-notices.ts';
-import { noticesOfOperation } from '../../../lib/tell/notify/operation-notices.ts';
+import { noticeOf } from '../../../lib/tell/notify/events/event-notices.ts';
+import { noticesOfOperation } from '../../../lib/tell/notify/events/operation-notices.ts';
 import { ActEnvironment } from './environment.ts';
 
 test('the result and the notification of a failback name it, and those of a failover do not', async (t) => {

@@ -13,8 +13,8 @@ import { offerPlugs } from '../../../lib/features/setup/cli/init/devices/plugs.t
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { readSecret } from '../../../lib/inventory/secrets.ts';
-import { deliver } from '../../../lib/tell/notify/deliver.ts';
-import { messageText, testMessage } from '../../../lib/tell/notify/message.ts';
+import { deliver } from '../../../lib/tell/notify/channels/deliver.ts';
+import { messageText, testMessage } from '../../../lib/tell/notify/facts/message.ts';
 import { password, tokenSecret } from '../../secrets.ts';
 import { identity, listen } from '../../support/observe/probe-helpers.ts';
 import { person } from './init-person.ts';

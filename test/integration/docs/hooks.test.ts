@@ -10,7 +10,7 @@ const SECTIONS = readFileSync('docs/reference/inventory.md', 'utf8').split(/^###
 const SOURCES = [
   ['Failover hooks', 'lib/act/operation/hooks.ts'],
   ['Exec checks', 'lib/observe/probes/exec.ts'],
-  ['Exec notification targets', 'lib/tell/notify/deliver.ts'],
+  ['Exec notification targets', 'lib/tell/notify/channels/deliver.ts'],
   ['Fence agents', 'lib/fence/agent.ts'],
 ] as const;
 

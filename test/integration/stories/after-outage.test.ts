@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as z from 'zod';
 import { openOperations } from '../../../lib/state/operations.ts';
-import { noticesOfOperation } from '../../../lib/tell/notify/operation-notices.ts';
+import { noticesOfOperation } from '../../../lib/tell/notify/events/operation-notices.ts';
 import { playHome, type Home, type StoryStep } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 

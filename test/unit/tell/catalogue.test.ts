@@ -5,12 +5,12 @@ import { test } from 'node:test';
 import { CONDITION_KINDS } from '../../../lib/model/conditions.ts';
 import type { Event } from '../../../lib/model/events.ts';
 import { INTERNAL } from '../../../lib/model/internal.ts';
-import { KINDS, titleOf } from '../../../lib/tell/notify/catalogue.ts';
-import { composeMessage, type OpenAlert } from '../../../lib/tell/notify/compose.ts';
-import { noticeOf } from '../../../lib/tell/notify/event-notices.ts';
-import { withHost } from '../../../lib/tell/notify/message.ts';
-import { Notice, type Alert } from '../../../lib/tell/notify/notices.ts';
-import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
+import { noticeOf } from '../../../lib/tell/notify/events/event-notices.ts';
+import { KINDS, titleOf } from '../../../lib/tell/notify/facts/catalogue.ts';
+import { withHost } from '../../../lib/tell/notify/facts/message.ts';
+import { Notice, type Alert } from '../../../lib/tell/notify/facts/notices.ts';
+import { reconcileAlerts } from '../../../lib/tell/notify/ledger/reconcile-alerts.ts';
+import { composeMessage, type OpenAlert } from '../../../lib/tell/notify/wording/compose.ts';
 import { HOUR_MS } from '../../../lib/util/units.ts';
 
 const NOW = Date.UTC(2026, 10, 22, 12);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { beforeNetworkWork, disarmWithoutSpareVote } from '../../../lib/decide/remedies/watchdog.ts';
-import { claimsOf, itemsOf } from '../../../lib/tell/notify/items.ts';
+import { claimsOf, itemsOf } from '../../../lib/tell/notify/facts/items.ts';
 import { stepsIn } from '../../faults/random/told/reading.ts';
 
 const remediesOf = (advised: Parameters<typeof itemsOf>[1]) =>

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EMPTY_VIEW } from '../../../lib/model/cluster/empty-view.ts';
 import type { ClusterView, NodeView, Observation } from '../../../lib/model/cluster/observation.ts';
-import { reconcileAlerts } from '../../../lib/tell/notify/reconcile-alerts.ts';
-import { withUnverified } from '../../../lib/tell/notify/unverified.ts';
+import { withUnverified } from '../../../lib/tell/notify/conditions/unverified.ts';
+import { reconcileAlerts } from '../../../lib/tell/notify/ledger/reconcile-alerts.ts';
 import { DAY_MS } from '../../../lib/util/units.ts';
 
 const NODE: NodeView = {

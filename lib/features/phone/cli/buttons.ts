@@ -3,7 +3,7 @@
 import type { Session } from '../../../cli/session.ts';
 import { outageOf } from '../../../decide/nodes/confirmed-off.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
-import type { Button } from '../../../tell/notify/message.ts';
+import type { Button } from '../../../tell/notify/facts/message.ts';
 import { registerSecret } from '../../../util/redact.ts';
 import { hashOf } from '../decide/codes.ts';
 import {

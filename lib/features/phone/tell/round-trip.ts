@@ -1,8 +1,8 @@
 /** Tests that the reply of a button gets back to this host. */
 
 import type { Runtime } from '../../../model/runtime.ts';
-import { deliver } from '../../../tell/notify/deliver.ts';
-import { testMessage } from '../../../tell/notify/message.ts';
+import { deliver } from '../../../tell/notify/channels/deliver.ts';
+import { testMessage } from '../../../tell/notify/facts/message.ts';
 import { FailedError } from '../../../util/errors.ts';
 import { waitingFor } from '../../../util/waits.ts';
 import {

@@ -12,7 +12,7 @@ import type { EventRecord, Operation } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
 import type { Day, DaySummary } from '../../../state/history/availability.ts';
 import type { StandbyRecord } from '../../../state/polls/standbys.ts';
-import type { RequiredAction } from '../../../tell/notify/action-required.ts';
+import type { RequiredAction } from '../../../tell/notify/wording/action-required.ts';
 import type { HistoryRow } from '../../../tell/views/history.ts';
 import type { NodeRow } from '../../../tell/views/node-table.ts';
 import type { StatusRow } from '../../../tell/views/status-table.ts';

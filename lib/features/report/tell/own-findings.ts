@@ -3,8 +3,8 @@
 import { INTERNAL } from '../../../model/internal.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { State } from '../../../model/state/state.ts';
-import type { RequiredAction } from '../../../tell/notify/action-required.ts';
-import { claimsOf } from '../../../tell/notify/items.ts';
+import { claimsOf } from '../../../tell/notify/facts/items.ts';
+import type { RequiredAction } from '../../../tell/notify/wording/action-required.ts';
 import { listed } from '../../../util/text.ts';
 import { reviewWarnings, type Examination } from '../../doctor/decide/review.ts';
 

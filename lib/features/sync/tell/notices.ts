@@ -2,7 +2,7 @@
 
 import { isSharedInventory } from '../../../inventory/read/shared-inventory.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
-import type { Notice } from '../../../tell/notify/notices.ts';
+import type { Notice } from '../../../tell/notify/facts/notices.ts';
 import { DAY_MS } from '../../../util/units.ts';
 
 /** The outbox remembers only its latest notices, so old messages are no longer offered. */

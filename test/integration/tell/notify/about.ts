@@ -1,4 +1,4 @@
-import type { Notice } from '../../../../lib/tell/notify/notices.ts';
+import type { Notice } from '../../../../lib/tell/notify/facts/notices.ts';
 
 export const NOW = Date.UTC(2026, 10, 22, 12);
 

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { State } from '../../../../lib/model/state/state.ts';
-import { mergeAcrossHosts, withdrawnAlert } from '../../../../lib/tell/notify/broken-inventory.ts';
-import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
+import { mergeAcrossHosts, withdrawnAlert } from '../../../../lib/tell/notify/conditions/broken-inventory.ts';
+import { reconcileAlerts } from '../../../../lib/tell/notify/ledger/reconcile-alerts.ts';
 
 const MINUTE_MS = 60_000;
 

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
 import { emptyGuestState, emptyState } from '../../../../lib/model/state/empty-state.ts';
-import { bundle, isEventOpen } from '../../../../lib/tell/notify/bundling.ts';
-import { composeMessage } from '../../../../lib/tell/notify/compose.ts';
+import { bundle, isEventOpen } from '../../../../lib/tell/notify/queue/bundling.ts';
+import { composeMessage } from '../../../../lib/tell/notify/wording/compose.ts';
 import { about, NOW } from './about.ts';
 
 const url = { kind: 'url', url: 'http://notify.invalid/' } as const;

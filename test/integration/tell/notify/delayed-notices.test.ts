@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
-import { createDelayedNotices } from '../../../../lib/tell/notify/delayed-notices.ts';
-import { noticeOf } from '../../../../lib/tell/notify/event-notices.ts';
-import { UP_DELAY_MS, type Notice } from '../../../../lib/tell/notify/notices.ts';
+import { createDelayedNotices } from '../../../../lib/tell/notify/events/delayed-notices.ts';
+import { noticeOf } from '../../../../lib/tell/notify/events/event-notices.ts';
+import { UP_DELAY_MS, type Notice } from '../../../../lib/tell/notify/facts/notices.ts';
 import { StateError } from '../../../../lib/util/errors.ts';
 
 test('an unreadable state is reported, and only delays the notice that a service is up', async () => {

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Event } from '../../../../lib/model/events.ts';
 import { INTERNAL } from '../../../../lib/model/internal.ts';
-import { composeMessage } from '../../../../lib/tell/notify/compose.ts';
-import { noticeOf } from '../../../../lib/tell/notify/event-notices.ts';
-import type { Alert, Notice } from '../../../../lib/tell/notify/notices.ts';
-import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
+import { noticeOf } from '../../../../lib/tell/notify/events/event-notices.ts';
+import type { Alert, Notice } from '../../../../lib/tell/notify/facts/notices.ts';
+import { reconcileAlerts } from '../../../../lib/tell/notify/ledger/reconcile-alerts.ts';
+import { composeMessage } from '../../../../lib/tell/notify/wording/compose.ts';
 import { DAY_MS, MINUTE_MS } from '../../../../lib/util/units.ts';
 import { about, NOW } from './about.ts';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { State } from '../../../../lib/model/state/state.ts';
-import { composeMessage } from '../../../../lib/tell/notify/compose.ts';
-import { noticeOf } from '../../../../lib/tell/notify/event-notices.ts';
-import { fillTemplate, messageText } from '../../../../lib/tell/notify/message.ts';
-import type { Alert } from '../../../../lib/tell/notify/notices.ts';
-import { reconcileAlerts, noticeOfGap } from '../../../../lib/tell/notify/reconcile-alerts.ts';
+import { noticeOf } from '../../../../lib/tell/notify/events/event-notices.ts';
+import { fillTemplate, messageText } from '../../../../lib/tell/notify/facts/message.ts';
+import type { Alert } from '../../../../lib/tell/notify/facts/notices.ts';
+import { reconcileAlerts, noticeOfGap } from '../../../../lib/tell/notify/ledger/reconcile-alerts.ts';
+import { composeMessage } from '../../../../lib/tell/notify/wording/compose.ts';
 import { fc } from '../../../seeded.ts';
 import { EVENTS } from '../events.ts';
 import { about, NOW } from './about.ts';

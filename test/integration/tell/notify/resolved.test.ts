@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { State } from '../../../../lib/model/state/state.ts';
-import { composeMessage } from '../../../../lib/tell/notify/compose.ts';
-import { noticeOf } from '../../../../lib/tell/notify/event-notices.ts';
-import type { Notice } from '../../../../lib/tell/notify/notices.ts';
-import { reconcileAlerts } from '../../../../lib/tell/notify/reconcile-alerts.ts';
-import { resolutionOf } from '../../../../lib/tell/notify/resolved.ts';
+import { noticeOf } from '../../../../lib/tell/notify/events/event-notices.ts';
+import type { Notice } from '../../../../lib/tell/notify/facts/notices.ts';
+import { reconcileAlerts } from '../../../../lib/tell/notify/ledger/reconcile-alerts.ts';
+import { resolutionOf } from '../../../../lib/tell/notify/ledger/resolved.ts';
+import { composeMessage } from '../../../../lib/tell/notify/wording/compose.ts';
 import { NOW } from './about.ts';
 
 /** The notices when these alerts have ended. `up`: the healthy guests and online nodes. */

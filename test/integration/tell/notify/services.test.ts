@@ -14,10 +14,10 @@ import * as z from 'zod';
 import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
 import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
-import { deliver } from '../../../../lib/tell/notify/deliver.ts';
-import type { Message } from '../../../../lib/tell/notify/message.ts';
+import { deliver } from '../../../../lib/tell/notify/channels/deliver.ts';
+import type { Message } from '../../../../lib/tell/notify/facts/message.ts';
 import { createNotifier } from '../../../../lib/tell/notify/notifier.ts';
-import { openOutbox } from '../../../../lib/tell/notify/outbox.ts';
+import { openOutbox } from '../../../../lib/tell/notify/queue/outbox.ts';
 import { password, tokenSecret } from '../../../secrets.ts';
 import { folder } from '../../../support/inventory/folder.ts';
 import {

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { INTERNAL } from '../../../../lib/model/internal.ts';
-import { composeMessage } from '../../../../lib/tell/notify/compose.ts';
-import { noticeOf } from '../../../../lib/tell/notify/event-notices.ts';
-import type { Notice } from '../../../../lib/tell/notify/notices.ts';
+import { noticeOf } from '../../../../lib/tell/notify/events/event-notices.ts';
+import type { Notice } from '../../../../lib/tell/notify/facts/notices.ts';
+import { composeMessage } from '../../../../lib/tell/notify/wording/compose.ts';
 import { EVENTS } from '../events.ts';
 import { NOW } from './about.ts';
 

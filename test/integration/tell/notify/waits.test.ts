@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { waitGate, stopAt } from '../../../../lib/decide/gate.ts';
 import type { Decision } from '../../../../lib/model/decision.ts';
-import { alertsOf } from '../../../../lib/tell/notify/alerts.ts';
+import { alertsOf } from '../../../../lib/tell/notify/conditions/alerts.ts';
 import { world } from '../../../support/decide/world.ts';
 import { NOW } from './about.ts';
 

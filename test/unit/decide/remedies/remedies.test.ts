@@ -21,7 +21,7 @@ import {
 } from '../../../../lib/decide/remedies/lost-node.ts';
 import { acceptReturnRisk, lowerVotes } from '../../../../lib/decide/remedies/safeguards.ts';
 import { type Advice, type Remedy, hintOf } from '../../../../lib/model/remedy.ts';
-import { commandsIn } from '../../../../lib/tell/notify/items.ts';
+import { commandsIn } from '../../../../lib/tell/notify/facts/items.ts';
 import { BlockedError } from '../../../../lib/util/errors.ts';
 import { world, type World } from '../../../support/decide/world.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { emptyGuestState, emptyState } from '../../../../lib/model/state/empty-state.ts';
-import { requiredActions } from '../../../../lib/tell/notify/action-required.ts';
-import { errorStateReason } from '../../../../lib/tell/notify/guest-alerts.ts';
+import { errorStateReason } from '../../../../lib/tell/notify/conditions/guest-alerts.ts';
+import { requiredActions } from '../../../../lib/tell/notify/wording/action-required.ts';
 
 const ERROR = { at: 1, reason: 'no copy answered', operation: 'op-1' };
 

@@ -1,0 +1,226 @@
+/**
+ * Alerts for downtime that no failure count reports: during a move, while checks are inconclusive, unnoticed by them, or
+ * longer than the last message has promised. Pure.
+ */
+
+import type { RunResult } from '../../../act/check-and-failover.ts';
+import { maintenanceGate } from '../../../decide/brakes/suspensions.ts';
+import { adviceOf, isQueued, stoppingGate } from '../../../decide/gate.ts';
+import { movedAwayAdvice } from '../../../decide/health/migration.ts';
+import { whyNotRunning } from '../../../decide/health/stopped-copy.ts';
+import { isVmidMissing } from '../../../decide/health/verdict.ts';
+import { isLeftToPeer } from '../../../decide/mutual/instances.ts';
+import { reasonOf } from '../../../decide/refusal.ts';
+import { remainingText } from '../../../decide/times/estimates.ts';
+import { expectedArrivals, isWithinPlan } from '../../../decide/times/forecast.ts';
+import type { Decision } from '../../../model/decision.ts';
+import type { Inventory, ProtectedGuest } from '../../../model/inventory/inventory.ts';
+import type { Operation } from '../../../model/operation.ts';
+import { nextStep } from '../../../model/remedy.ts';
+import { sentOf } from '../../../model/state/need.ts';
+import type { State } from '../../../model/state/state.ts';
+import { operationLabel, stepLabel } from '../../../model/step-names.ts';
+import { getOwn } from '../../../util/lists.ts';
+import { listed } from '../../../util/text.ts';
+import { MINUTE_MS } from '../../../util/units.ts';
+import type { Kind } from '../facts/catalogue.ts';
+import { commandsIn } from '../facts/items.ts';
+import { HOLD_MS, type Alert, type Holds } from '../facts/notices.ts';
+import { withLastingOutages } from './flapping.ts';
+import { partsOfStep } from './news.ts';
+import { isQuorumUnknown, QUORUM_ALERT_DELAY_MS, UNKNOWN_QUORUM_DELAY_MS } from './visibility-alerts.ts';
+
+/** The wait after the grace period. With one run per minute, the alert then arrives within five minutes. */
+const PATIENCE_MS = 170_000;
+/** No other alert names these guests. */
+const MAX_NAMED = 20;
+
+interface Present {
+  readonly inventory: Inventory;
+  readonly running: readonly Operation[];
+  readonly now: number;
+  readonly holds: Holds;
+}
+
+/**
+ * Returns `alerts`, completed so that every such guest is named. If ProxWarden has lost sight of a cluster, that alert
+ * names the guests whose checks are inconclusive.
+ */
+export function withDowntime(alerts: readonly Alert[], result: RunResult, present: Present): Alert[] {
+  const [{ decisions, state, observation, problems }, { inventory, running, now }] = [result, present];
+  if (state.paused !== null) return withLastingOutages(alerts, state, now);
+  const visibility = alerts.find(({ key }) => key === 'sight');
+  const unseen = new Map<string, boolean>();
+  const own = decisions.flatMap((decision): Alert[] => {
+    const { container, current } = decision;
+    const [guest, record] = [inventory.guests[container], state.containers[container]];
+    if (guest === undefined || record?.verdict == null || isLeftToPeer(decision)) return [];
+    if (maintenanceGate({ state, observation, container, current, now }) !== null) return [];
+    const { verdict, firstFailureAt } = record;
+    const op = running.find((each) => each.container === container && each.kind === 'failover');
+    const alert = (kind: Kind, text: string, next: string): Alert => ({
+      key: `down ${container}`,
+      container,
+      about: { kind },
+      text,
+      next,
+    });
+    const hasAlert = alerts.some(({ key }) => key === `container ${container}`);
+    // An old copy that runs in its place has an alert with other advice.
+    const stopped = op === undefined && !hasAlert ? whyNotRunning(record, observation, op) : null;
+    if (stopped !== null) {
+      const text = `${stopped}, but something else passes its checks`;
+      const next = `${movedAwayAdvice(container)}. Otherwise free its address from the other machine, then start the guest in Proxmox VE`;
+      return [{ ...alert('stopped', text, next), delayMs: PATIENCE_MS }];
+    }
+    if (firstFailureAt === null) return [];
+    const dueAt = graceEnd(guest, current?.cluster ?? guest.cluster, firstFailureAt, state) + PATIENCE_MS;
+    const isOverdue = now >= dueAt;
+    // An operation that has to wait has its own alert.
+    if (op !== undefined)
+      return isOverdue && !hasAlert && isBehindSchedule(op, firstFailureAt, now)
+        ? [lateOperationAlert(op, visibility, now)]
+        : [];
+    if (verdict.kind === 'unhealthy' && record.down)
+      return overdueAlert(decision, dueAt - PATIENCE_MS, alerts, result, present);
+    if (verdict.kind !== 'inconclusive' || record.stoppedByHand !== null) return [];
+    // The failure may be older than the doubt: one poll is slow, or all guests of a node are still booting.
+    const node = observation.clusters[current?.cluster ?? '']?.nodes.find(
+      ({ name }) => name === current?.node,
+    );
+    const bootedAt = now - (node?.uptimeSeconds ?? Infinity) * 1000;
+    if (visibility !== undefined) {
+      unseen.set(container, isOverdue && now >= bootedAt + PATIENCE_MS);
+      return [];
+    }
+    if (current === null && isVmidMissing(guest, observation)) {
+      const next = `correct its vmid (${guest.file}:${guest.line}), or remove the entry`;
+      return hasAlert || !isOverdue ? [] : [alert('unprotected', verdict.reason, next)];
+    }
+    const { evidence = verdict.reason, flip } = stoppingGate(decision) ?? {};
+    const next = flip ?? 'run `proxwarden check` to find the cause; ProxWarden takes no action';
+    return now >= Math.max(dueAt, bootedAt + PATIENCE_MS) - MINUTE_MS
+      ? [{ ...alert('maybe-down', evidence, next), delayMs: QUORUM_ALERT_DELAY_MS }]
+      : [];
+  });
+  // Nodes are slow while they restore guests, so one poll that misses them is no reason for an alert.
+  // Nor is the poll of one host, such as a node that boots, while the next poll of another may see the cluster.
+  const hosts = Object.values(state.runners ?? {}).filter((polledAt) => now - polledAt < MINUTE_MS);
+  const busyMs =
+    hosts.length > 1 || running.some(({ kind }) => kind === 'failover') ? QUORUM_ALERT_DELAY_MS : 0;
+  const earlyMs = isQuorumUnknown({ problems }) ? UNKNOWN_QUORUM_DELAY_MS : busyMs;
+  const all = [
+    ...alerts.map((alert) => (alert === visibility ? namingGuests(alert, unseen, state, earlyMs) : alert)),
+    ...own,
+  ];
+  return withLastingOutages(all, state, now);
+}
+
+/**
+ * The net beneath all other alerts of an outage, which needs no knowledge of the obstacle: nothing works on the guest,
+ * no alert asks for a step, and the last message no longer holds. `graceEndedAt` stands for that message if none was sent.
+ */
+function overdueAlert(
+  decision: Decision,
+  graceEndedAt: number,
+  alerts: readonly Alert[],
+  { state, outcomes }: RunResult,
+  { inventory, running, now, holds }: Present,
+): Alert[] {
+  const { container, kind } = decision;
+  if (inventory.guests[container]?.mode !== 'protect') return [];
+  // The end of an obstacle, such as the return of the node, begins a new wait.
+  const ends = [`container ${container}`, 'sight'].flatMap((key) => {
+    const need = getOwn(state.needs, key);
+    return sentOf(need) === undefined || alerts.some((each) => each.key === key)
+      ? []
+      : (need?.dormantAt ?? (need?.dormant === true ? 0 : now));
+  });
+  const waitsSince = Math.max(graceEndedAt, state.containers[container]?.ackedAt ?? 0, ...ends);
+  if (now < Math.max(waitsSince + HOLD_MS, getOwn(holds, container)?.until ?? 0)) return [];
+  const isAtWork =
+    (kind !== 'wait' && kind !== 'blocked') ||
+    isQueued(decision) ||
+    [...running, ...outcomes].some((each) => each.container === container) ||
+    expectedArrivals(running, state).has(container);
+  const isAsked = alerts.some((each) =>
+    each.key === 'sight'
+      ? each.about?.guests?.includes(container)
+      : each.container === container && each.isAboutOutage,
+  );
+  if (isAtWork || isAsked) return [];
+  const step = nextStep(
+    adviceOf(stoppingGate(decision)) ?? `run \`proxwarden failover ${container}\`, which names any obstacle`,
+  );
+  return [
+    {
+      key: `down ${container}`,
+      container,
+      about: { kind: 'still-down' },
+      text: reasonOf(decision),
+      ...step,
+      parts: partsOfStep(step.next, state.containers[container]),
+    },
+  ];
+}
+
+/** An automatic failover follows an alarm. A confirmed one may not, so the operator waits for what was announced. */
+function isBehindSchedule(op: Operation, downSince: number, now: number): boolean {
+  const { detectedAt, verifiedAt, outlook } = op.data;
+  if (detectedAt === null) return !isWithinPlan(op, downSince, now);
+  const allowedMs = 2 * (outlook?.upInMs ?? 0) + 5 * MINUTE_MS;
+  return op.action?.mode === 'by-hand' && verifiedAt === null && now - op.createdAt > allowedMs;
+}
+
+/** The reboot of a node can take the quorum away, and so make the checks of its guests inconclusive. */
+function graceEnd(guest: ProtectedGuest, cluster: string, failedAt: number, { nodeStops }: State): number {
+  const reboots = Object.entries(nodeStops).flatMap(([place, { seenAt, backAt }]) =>
+    place.startsWith(`${cluster}/`) && (backAt ?? Infinity) >= failedAt ? [seenAt + guest.rebootGraceMs] : [],
+  );
+  return Math.max(failedAt + guest.serviceGraceMs, ...reboots);
+}
+
+/** An operation makes no progress while its cluster is out of sight, so the step is then that of `visibility`. */
+function lateOperationAlert(op: Operation, visibility: Alert | undefined, now: number): Alert {
+  const { container } = op;
+  const step = stepLabel(op.steps.at(-1)?.name ?? 'starting');
+  const { next, remedies = [] } = visibility ?? {};
+  return {
+    key: `down ${container}`,
+    container,
+    about: { kind: 'still-down' },
+    text: `its ${operationLabel(op)} is at the step "${step}"${remainingText(op, now)}`,
+    ...nextStep(
+      next === undefined
+        ? `wait; to follow the progress, run \`proxwarden history ${container}\``
+        : { text: next, remedies },
+    ),
+  };
+}
+
+/** `unseen`: for each guest, whether it is overdue. Only such a guest is a reason to send the alert again, or after only `earlyMs`. */
+function namingGuests(
+  visibility: Alert,
+  unseen: ReadonlyMap<string, boolean>,
+  { needs, containers }: State,
+  earlyMs: number,
+): Alert {
+  const known = needs[visibility.key];
+  const isSent = known?.toldAt != null && known.dormant !== true;
+  const names = [...unseen].flatMap(([name, isOverdue]) =>
+    isOverdue || !isSent || known.parts?.includes(name) === true ? [name] : [],
+  );
+  const { next = '' } = visibility;
+  const isOutage = Object.values(containers).some(({ firstFailureAt }) => firstFailureAt !== null);
+  const steps = isOutage && commandsIn(next).length > 0 ? partsOfStep(next, undefined) : [];
+  const untitled = names.filter((name) => visibility.about?.guests?.includes(name) !== true);
+  return {
+    ...visibility,
+    parts: [...(visibility.parts ?? []), ...names, ...steps],
+    ...(names.length === 0 ? {} : { follows: undefined }),
+    ...(untitled.length === 0
+      ? {}
+      : { text: `${listed(untitled, MAX_NAMED)} may be down; ${visibility.text}` }),
+    ...([...unseen.values()].includes(true) ? { delayMs: Math.min(earlyMs, visibility.delayMs ?? 0) } : {}),
+  };
+}

@@ -1,0 +1,290 @@
+/** The one alert of a guest that requires action: what keeps it down or unprotected, and the next step. Pure. */
+
+import type { RunResult } from '../../../act/check-and-failover.ts';
+import { guestsInErrorState } from '../../../act/exit-code.ts';
+import type { ReconcileFinding } from '../../../act/original/finding.ts';
+import { maintenanceGate } from '../../../decide/brakes/suspensions.ts';
+import { assess } from '../../../decide/decide.ts';
+import { adviceOf, blockingGate, stoppingGate } from '../../../decide/gate.ts';
+import { failuresWithoutNode } from '../../../decide/gates/retry.ts';
+import { waysBack } from '../../../decide/guest/way-back.ts';
+import { FALLBACK_PART } from '../../../decide/health/dead-disk.ts';
+import { knownOffline } from '../../../decide/health/verdict.ts';
+import { isAwaitingPeer } from '../../../decide/mutual/silent-peer.ts';
+import { nodesDown } from '../../../decide/requests/node-down.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
+import type { Decision } from '../../../model/decision.ts';
+import { INTERNAL } from '../../../model/internal.ts';
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import type { Operation } from '../../../model/operation.ts';
+import { countDoneSteps } from '../../../model/phase.ts';
+import { nextStep } from '../../../model/remedy.ts';
+import type { Situation } from '../../../model/situation.ts';
+import type { GuestState, State } from '../../../model/state/state.ts';
+import { addTo } from '../../../util/lists.ts';
+import { splitOffStep, worded, type Alert } from '../facts/notices.ts';
+import { newsOfStep } from './news.ts';
+import { leftBehind, nodeDownAlert, oldBackupButton, silentPeerAlert, withFailedNode } from './node-down.ts';
+import { ALERT_DELAY_MS } from './visibility-alerts.ts';
+
+/** How long a guest's move may wait for another backup before an alert is sent. */
+const BUSY_ALERT_DELAY_MS = 300_000;
+/** How long advice for several guests waits for their restarts. Their outage has been reported by then. */
+const RESTARTS_ALERT_DELAY_MS = 600_000;
+
+/** Why a guest is not protected, and the operator's next step. */
+type AlertReason = Pick<
+  Alert,
+  | 'text'
+  | 'next'
+  | 'remedies'
+  | 'delayMs'
+  | 'replacesDown'
+  | 'action'
+  | 'parts'
+  | 'isHarmless'
+  | 'title'
+  | 'about'
+>;
+
+type Reasons = Map<string, AlertReason[]>;
+
+export function guestAlerts(
+  result: RunResult,
+  inventory: Inventory,
+  running: readonly Operation[],
+  now: number,
+): Alert[] {
+  const { state, observation, findings } = result;
+  const situation = { inventory, observation, state, now };
+  const reasons = obstacles(result, situation, running);
+  const stuck = new Set(reasons.keys());
+  // The error state outlasts its outage, and one failed check is no new one.
+  for (const name of guestsInErrorState(state, result.decisions))
+    if (state.containers[name]?.down !== true) stuck.delete(name);
+  // An operator's command may be at work despite the error state.
+  for (const { container, deferred } of running) if (deferred === undefined) stuck.delete(container);
+  for (const finding of findings.filter(({ isDuplicate, later }) => isDuplicate !== true && later !== true)) {
+    const [own, others] = [findingReason(finding, state), reasons.get(finding.container) ?? []];
+    const isFirst = finding.runsTwice === true || finding.isChoice === true;
+    reasons.set(finding.container, isFirst ? [own, ...others] : [...others, own]);
+  }
+  const ways = waysBack(
+    reasons.size === 0 ? [] : assess(inventory, observation, state),
+    situation,
+    new Set(running.map(({ container }) => container)),
+  );
+  for (const [name, next] of ways) {
+    const [first, ...more] = reasons.get(name) ?? [];
+    if (first === undefined) continue;
+    reasons.set(name, [{ ...first, next, remedies: [] }, ...more]);
+    stuck.add(name);
+  }
+  return [...reasons].map(([container, all]) => alertOf(result, container, all, stuck.has(container)));
+}
+
+function aboutUnprotected({ containers }: State, guest: string): Pick<Alert, 'about'> {
+  return containers[guest]?.down === true ? {} : { about: { kind: 'unprotected' } };
+}
+
+/** What keeps each guest from being recovered. */
+function obstacles(
+  { state, decisions, outcomes }: RunResult,
+  situation: Situation,
+  running: readonly Operation[],
+): Reasons {
+  const ofNode = nodeDownReasons(situation, decisions);
+  const off = new Set(guestsInErrorState(state, decisions));
+  const reasons: Reasons = new Map();
+  for (const name of off)
+    addTo(reasons, name, {
+      ...(ofNode.get(name) ?? errorStateReason(name, state.containers[name]?.error ?? null)),
+      ...(ofNode.has(name) ? {} : aboutUnprotected(state, name)),
+    });
+  for (const decision of decisions)
+    if (decision.kind === 'blocked' && !off.has(decision.container))
+      addTo(
+        reasons,
+        decision.container,
+        ofNode.get(decision.container) ??
+          withFailedNode(situation, decision, {
+            ...whyBlocked(decision),
+            ...ifUnproven(decision, state),
+            ...ifSickNode(decision, decisions, running),
+          }),
+      );
+    else if (decision.gates.some(({ gate, ok }) => gate === 'busy' && !ok))
+      addTo(reasons, decision.container, { ...whyBlocked(decision), delayMs: BUSY_ALERT_DELAY_MS });
+  // Delayed, because later runs retry and may succeed.
+  for (const { container, outcome } of outcomes)
+    if (outcome.status === 'cancelled' && outcome.next !== undefined && !off.has(container))
+      addTo(reasons, container, {
+        text: outcome.text,
+        next: outcome.next,
+        remedies: outcome.remedies,
+        delayMs: ALERT_DELAY_MS,
+      });
+  // Raised with the notice of the failure, so that the next poll sends no second message.
+  for (const { container, outcome } of outcomes) {
+    const next = state.containers[container]?.undone?.repeats?.next;
+    if (outcome.status === 'failed' && next !== undefined)
+      addTo(reasons, container, { text: outcome.text, next });
+  }
+  for (const decision of decisions.filter(({ container }) => !reasons.has(container))) {
+    const { container, current } = decision;
+    const record = state.containers[container];
+    const isOffline = current !== null && knownOffline(situation.observation, current.cluster, current.node);
+    const isHeld = maintenanceGate({ ...situation, container, current }) !== null;
+    const failures =
+      record?.down === true && isOffline && !isHeld ? failuresWithoutNode(container, record) : null;
+    if (failures !== null) addTo(reasons, container, withFailedNode(situation, decision, failures));
+  }
+  for (const { id, container, deferred, steps } of running)
+    if (deferred?.done === countDoneSteps({ steps }))
+      addTo(reasons, container, {
+        text: deferred.text,
+        next: deferred.next,
+        remedies: deferred.remedies,
+        parts: [id],
+      });
+  return reasons;
+}
+
+function findingReason(finding: ReconcileFinding, state: State): AlertReason {
+  const {
+    container,
+    text,
+    next,
+    remedies = [],
+    isHarmless,
+    part,
+    blocksFailover,
+    runsTwice,
+    isChoice,
+  } = finding;
+  return {
+    text,
+    ...(next === undefined ? {} : nextStep({ text: next, remedies })),
+    ...(blocksFailover === true ? aboutUnprotected(state, container) : {}),
+    ...(runsTwice === true ? worded(container, { kind: 'runs-twice' } as const) : {}),
+    ...(isChoice === true ? worded(container, { kind: 'two-versions' } as const) : {}),
+    isHarmless,
+    parts: part === undefined ? [] : [part],
+  };
+}
+
+/** Joins a guest's reasons, of which the first words the title. `isStuck`: one of them prevents its recovery. */
+function alertOf(
+  { state, decisions, observation }: RunResult,
+  container: string,
+  all: readonly AlertReason[],
+  isStuck: boolean,
+): Alert {
+  const key = `container ${container}` as const;
+  const record = state.containers[container];
+  const { down = false, verdict, lastHealthyAt } = record ?? {};
+  const { next, remedies = [] } = all.find((why) => why.next !== undefined) ?? {};
+  const isFailing = decisions.every(
+    (each) => each.container !== container || each.verdict.kind !== 'healthy',
+  );
+  // A step about a leftover is no news in an outage, and neither is the owner's own pause.
+  const isAboutOutage = isStuck && isFailing && state.paused === null;
+  const news = newsOfStep(isAboutOutage ? next : undefined, record, state.needs[key], observation.at);
+  // The step may contain that of another reason.
+  const withoutStep = ({ text, next: own = next }: AlertReason): string =>
+    splitOffStep({ text, next: next?.includes(own ?? '') === true ? own : next }).text;
+  return {
+    key,
+    container,
+    title: `${container} requires action`,
+    // `down` lasts for some polls after a recovery.
+    about: down && verdict?.kind !== 'healthy' ? { kind: 'down' } : {},
+    ...all[0],
+    ...news,
+    isAboutOutage,
+    parts: [
+      ...all.flatMap(({ action, parts = [] }) => (action === undefined ? parts : [action.place, ...parts])),
+      ...news.parts,
+    ],
+    joins: 'outage',
+    beganAt: down ? (lastHealthyAt ?? undefined) : undefined,
+    ...(verdict?.kind === 'healthy' && !guestsInErrorState(state, decisions).includes(container)
+      ? { isAboutCopies: true }
+      : {}),
+    isHarmless: !down && all.every((why) => why.isHarmless === true),
+    text: all.map(withoutStep).join('; '),
+    ...nextStep(next === undefined ? null : { text: next, remedies }),
+    delayMs: Math.min(...all.map(({ delayMs = 0 }) => delayMs)),
+  };
+}
+
+/** For each guest of a failed node: the node's alert, or what would still block a manual failover. */
+function nodeDownReasons(situation: Situation, decisions: readonly Decision[]): Map<string, AlertReason> {
+  return new Map(
+    nodesDown(situation, decisions).flatMap((down) =>
+      down.requested.map((decision): [string, AlertReason] => [
+        decision.container,
+        decision.action === null
+          ? {
+              ...withFailedNode(situation, decision, whyBlocked(decision)),
+              ...oldBackupButton(down, decision),
+              ...leftBehind(situation.state, down, decision.container),
+            }
+          : nodeDownAlert(situation, down, decision.container, decision.action),
+      ]),
+    ),
+  );
+}
+
+/** The alert for a guest in the error state, which lasts until `ack`. */
+export function errorStateReason(guest: string, error: GuestState['error']): Pick<Alert, 'text' | 'next'> {
+  return {
+    text: error?.reason ?? '',
+    next: `find the cause with \`proxwarden history ${guest}\`, fix it, then run \`proxwarden ack ${guest}\``,
+  };
+}
+
+/** Why a decision is blocked, without gate names and proof levels, which only `decide --explain` shows. */
+function whyBlocked(decision: Decision): AlertReason {
+  const { why, gates, verdict } = decision;
+  const stuck = stoppingGate(decision);
+  const next = adviceOf(blockingGate(gates.filter(({ flip }) => flip !== null)));
+  // "Automatic failover is off" does not describe the failure, so name the offline node too.
+  const offline = stuck?.gate === 'auto' ? verdict[INTERNAL]?.offlineNode : undefined;
+  const event = offline === undefined ? '' : `node ${offline} is offline, and `;
+  return {
+    text: `${event}${stuck === undefined ? why : stuck.evidence}`,
+    ...nextStep(next),
+    // The restore of the last backup waits until an alert with this part has been sent.
+    ...(stuck?.[INTERNAL]?.announcesFallback === true ? { parts: [FALLBACK_PART] } : {}),
+    ...(stuck?.[INTERNAL]?.awaitsOthers === true ? { delayMs: RESTARTS_ALERT_DELAY_MS } : {}),
+    ...(isAwaitingPeer(decision) ? silentPeerAlert(decision) : {}),
+  };
+}
+
+/** A guest that fails only a check that has never passed or is denied access may well be up. */
+function ifUnproven(decision: Decision, { containers }: RunResult['state']): Partial<AlertReason> {
+  const { container, verdict } = decision;
+  const { unproven, denied } = containers[container]?.streak ?? {};
+  if (unproven !== true || stoppingGate(decision)?.gate !== 'answers') return {};
+  const kind = denied === true ? 'denied' : 'unproven';
+  return { ...worded(container, { kind } as const), text: verdict.reason, replacesDown: true };
+}
+
+/** The guests of a sick node share their title and command. They wait for its last move, and so form one message. */
+function ifSickNode(
+  decision: Decision,
+  all: readonly Decision[],
+  running: readonly Operation[],
+): Partial<AlertReason> {
+  const name = stoppingGate(decision)?.[INTERNAL]?.sickNode;
+  if (name === undefined) return {};
+  const isMoving = [...all, ...running].some(
+    ({ action }) => action !== null && nodeKey(action.from) === name,
+  );
+  return {
+    ...worded(decision.container, { kind: 'sick-node', name } as const),
+    replacesDown: true,
+    delayMs: isMoving ? BUSY_ALERT_DELAY_MS : 0,
+  };
+}

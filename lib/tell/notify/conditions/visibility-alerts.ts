@@ -1,0 +1,227 @@
+/** The alert for clusters and guests that ProxWarden cannot see. Pure. */
+
+import type { RunResult } from '../../../act/check-and-failover.ts';
+import { lastBackupOf } from '../../../decide/backups/last-backups.ts';
+import { stoppingGate } from '../../../decide/gate.ts';
+import { hasConnectivity } from '../../../decide/health/connectivity.ts';
+import { bootOrder } from '../../../decide/nodes/boot-order.ts';
+import { canaryRatio } from '../../../decide/nodes/canaries.ts';
+import { isQuorumLossPlanned } from '../../../decide/nodes/view-problems.ts';
+import { failOverIfFailed } from '../../../decide/remedies/lost-node.ts';
+import { continueManually } from '../../../decide/remedies/safeguards.ts';
+import { losslessRecovery } from '../../../decide/remedies/shared-disks.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
+import { lacksStatistics } from '../../../model/cluster/node-online.ts';
+import { kindOf } from '../../../model/conditions.ts';
+import type { Inventory } from '../../../model/inventory/inventory.ts';
+import { haveSameName, ownMember, peerOf } from '../../../model/inventory/mutual.ts';
+import { advice, nextStep } from '../../../model/remedy.ts';
+import { listed } from '../../../util/text.ts';
+import { DAY_MS } from '../../../util/units.ts';
+import type { KnownAbout } from '../facts/catalogue.ts';
+import type { Alert } from '../facts/notices.ts';
+import { failedNode, unlistedText } from './node-down.ts';
+
+/** Brief network problems resolve on their own, so they are reported only after this time. */
+export const ALERT_DELAY_MS = 600_000;
+/** A switch restarts within this time, and a run per minute alerts in its second poll. */
+export const QUORUM_ALERT_DELAY_MS = 45_000;
+/** A node that is restoring guests may be slow for minutes. */
+export const UNKNOWN_QUORUM_DELAY_MS = 300_000;
+
+/** A node that has booted reports within this time. */
+const STALLED_DELAY_MS = 180_000;
+
+export function stalledNodeAlerts({ observation }: RunResult, inventory: Inventory): Alert[] {
+  return Object.values(observation.clusters)
+    .filter(({ cluster }) => inventory.mutual === undefined || cluster === ownMember(inventory)?.cluster)
+    .flatMap(({ cluster, nodes }) =>
+      nodes.filter(lacksStatistics).map(({ name }): Alert => ({
+        key: `stalled ${cluster}/${name}`,
+        container: null,
+        text: `${name} responds, but reports no statistics. The usual cause is a hung mount, which can block backups and failovers there`,
+        next: `fix or unmount any storage that hangs, then run \`systemctl restart pvestatd\` on ${name}`,
+        delayMs: STALLED_DELAY_MS,
+        reminderMs: DAY_MS,
+      })),
+    );
+}
+
+/** The same alerts for cron's mail, once they are due. While the guests serve, nothing else in it shows the problem. */
+export function stalledNodeWarnings({ needs }: RunResult['state']): string[] {
+  return Object.entries(needs).flatMap(([key, { toldAt, dormant, text, next }]) =>
+    kindOf(key) === 'stalled' && toldAt !== null && dormant !== true ? [[text, next].join(' → ')] : [],
+  );
+}
+
+/** One alert for loss of visibility, whether a cluster is unreachable or the observation is inconclusive. */
+export function visibilityAlerts(
+  { state, problems: all, decisions, observation, busy }: RunResult,
+  inventory: Inventory,
+): Alert[] {
+  // If the surviving node of a two-node cluster lacks something, each blocked guest already has an alert with the fix.
+  const general = all.filter(
+    ({ container, cluster }) => container === undefined && !isReportedByPeer(inventory, observation, cluster),
+  );
+  const problems = general.filter(
+    ({ cluster }) =>
+      cluster === undefined ||
+      observation.clusters[cluster]?.leftAlone === undefined ||
+      !decisions.some(
+        (decision) =>
+          decision.kind === 'blocked' &&
+          decision.current?.cluster === cluster &&
+          stoppingGate(decision)?.gate === 'quorum',
+      ),
+  );
+  // A cluster without quorum has a separate message. The state may also date from before that quorum returned.
+  const hasVerdict = decisions.some(({ verdict }) => verdict.kind !== 'inconclusive');
+  const isExplained = (all.length > 0 || hasVerdict || (busy?.size ?? 0) > 0) && hasConnectivity(observation);
+  const texts = [
+    ...(state.inconclusive === null || isExplained
+      ? []
+      : ['no service is reachable; check the network of the ProxWarden host']),
+    ...problems.map(({ text }) => text),
+  ];
+  const next = problems.find((problem) => problem.next !== undefined)?.next;
+  const remedies = problems.flatMap((problem) => problem.remedies ?? []);
+  const isPlanned =
+    problems.length === texts.length &&
+    problems.every(({ cluster = '' }) => {
+      const view = observation.clusters[cluster];
+      return view !== undefined && isQuorumLossPlanned(state, view);
+    });
+  const delayMs = problems.some(({ urgent }) => urgent === true)
+    ? QUORUM_ALERT_DELAY_MS
+    : isQuorumUnknown({ problems })
+      ? UNKNOWN_QUORUM_DELAY_MS
+      : ALERT_DELAY_MS;
+  const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
+  const about: KnownAbout = blind ? aboutVisibility(state, observation) : { kind: 'impaired' };
+  return texts.length === 0
+    ? []
+    : [
+        {
+          key: 'sight',
+          container: null,
+          about,
+          text: texts.join('; '),
+          ...(next === undefined ? {} : { next }),
+          ...(remedies.length === 0 ? {} : { remedies }),
+          ...stepWithoutCanaries({ state, observation }, inventory, about),
+          ...aboutFailedNode({ state, observation }, inventory, texts),
+          delayMs: isPlanned ? Infinity : delayMs,
+          ...(problems.length === texts.length &&
+          problems.every(({ cluster }) => isKnownOutage(state, cluster))
+            ? { follows: 'down' }
+            : {}),
+        },
+      ];
+}
+
+/** Without a canary, the guests of a pair's silent node stay inconclusive, so no other alert would name the command. */
+function stepWithoutCanaries(
+  { state, observation }: Pick<RunResult, 'state' | 'observation'>,
+  inventory: Inventory,
+  about: KnownAbout,
+): Partial<Alert> {
+  const peer = peerOf(inventory, ownMember(inventory)?.cluster ?? '');
+  if (peer == null || about.kind !== 'unreachable') return {};
+  if (canaryRatio(inventory, observation, peer.cluster, { state }).total > 0) return {};
+  const hidesGuest = Object.values(state.containers).some(
+    ({ current, verdict }) => current?.cluster === peer.cluster && verdict?.kind === 'inconclusive',
+  );
+  const silent = state.clusters[peer.cluster]?.silent;
+  if (!hidesGuest || silent === undefined || observation.clusters[peer.cluster]?.via !== null) return {};
+  const step = failOverIfFailed(
+    { inventory, state, target: peer, since: silent.since },
+    haveSameName(inventory),
+  );
+  return step === null ? {} : nextStep(advice`check the power and network cable of ${peer.node}; ${step}`);
+}
+
+/** One of two nodes has failed, and the other has no quorum until an operator lowers the votes. */
+function aboutFailedNode(
+  { state, observation }: Pick<RunResult, 'state' | 'observation'>,
+  inventory: Inventory,
+  texts: readonly string[],
+): Partial<Alert> {
+  const view = Object.values(observation.clusters).find(({ awaitsVotes }) => awaitsVotes !== undefined);
+  const steps = view === undefined ? null : continueManually(inventory, view);
+  if (view?.awaitsVotes === undefined || steps === null || bootOrder(state, view) !== null) return {};
+  const failed = { cluster: view.cluster, node: view.awaitsVotes.other };
+  const guests = Object.entries(state.containers).flatMap(([name, { current, stoppedByHand, verdict }]) =>
+    current !== null &&
+    nodeKey(current) === nodeKey(failed) &&
+    stoppedByHand === null &&
+    verdict?.kind !== 'healthy' &&
+    name in observation.probes
+      ? name
+      : [],
+  );
+  const { about, next } = failedNode(state, failed, steps);
+  const lossless = losslessRecovery({ inventory, state, observation }, failed, guests, view.awaitsVotes.node);
+  return {
+    text: [...texts, ...lossless].join('; '),
+    about: { ...about, guests, ...lastBackupOf(state, guests, observation.at) },
+    ...nextStep(advice`${next}${unlistedText({ inventory, state, observation }, failed)}`),
+    parts: [nodeKey(failed)],
+  };
+}
+
+/**
+ * A failed stand-alone node stays unreachable after its guests have left, and the last of two nodes has no quorum until
+ * the failover. Every guest is still monitored then, so the title names only what is missing.
+ */
+function aboutVisibility(
+  { containers, inconclusive }: RunResult['state'],
+  { clusters }: RunResult['observation'],
+): KnownAbout {
+  const views = Object.values(clusters);
+  const unreachable = views.filter(({ via }) => via === null).map(({ cluster }) => cluster);
+  // A stand-alone node that gives no response at all has failed, or is cut off, as long as another one responds.
+  const areSilent = views.every(
+    ({ via, standalone, endpoints }) =>
+      via !== null || (standalone && endpoints.every(({ silent }) => silent === true)),
+  );
+  if (areSilent && unreachable.length > 0 && unreachable.length < views.length)
+    return { kind: 'unreachable', name: listed(unreachable) };
+  const hidesGuest = Object.values(containers).some(
+    ({ current, verdict }) =>
+      current !== null && unreachable.includes(current.cluster) && verdict?.kind !== 'unhealthy',
+  );
+  if (inconclusive !== null || hidesGuest || unreachable.length === views.length) return { kind: 'sight' };
+  if (unreachable.length > 0) return { kind: 'unreachable', name: listed(unreachable) };
+  return {
+    kind: 'no-quorum',
+    name: listed(views.filter(({ quorate }) => !quorate).map(({ cluster }) => cluster)),
+  };
+}
+
+/** Whether the failure of a stand-alone node has been reported with its guests. */
+function isKnownOutage({ clusters, containers }: RunResult['state'], cluster = ''): boolean {
+  const since = clusters[cluster]?.silent?.since;
+  return (
+    since !== undefined &&
+    Object.values(containers).some(({ current, down, lastFailoverAt }) =>
+      current?.cluster === cluster ? down : (lastFailoverAt ?? 0) > since,
+    )
+  );
+}
+
+/** In a mutual pair, an API that is down is reported from the other node, which sees that too. */
+function isReportedByPeer(
+  inventory: Inventory,
+  { clusters }: RunResult['observation'],
+  cluster = '',
+): boolean {
+  return (
+    cluster === ownMember(inventory)?.cluster &&
+    clusters[peerOf(inventory, cluster)?.cluster ?? '']?.via != null &&
+    clusters[cluster]?.endpoints.every(({ failure }) => failure === 'network') === true
+  );
+}
+
+export function isQuorumUnknown({ problems }: Pick<RunResult, 'problems'>): boolean {
+  return problems.some((problem) => problem.isQuorumUnknown === true);
+}

@@ -1,0 +1,190 @@
+/** Builds the notices for the start and the end of an operation. Pure. */
+
+import { repairSteps } from '../../../act/failover/vmid-advice.ts';
+import { arrivalOf, resultingCopy } from '../../../act/operation/end.ts';
+import { failoverCost } from '../../../decide/times/cost.ts';
+import { startedText } from '../../../decide/times/estimates.ts';
+import type { Arrival, Event } from '../../../model/events.ts';
+import { INTERNAL } from '../../../model/internal.ts';
+import type { Operation } from '../../../model/operation.ts';
+import { endingOf, type Ending } from '../../../model/step-names.ts';
+import type { KnownAbout } from '../facts/catalogue.ts';
+import { createNotice, splitOffStep, UP_DELAY_MS, type Notice, type Urgency } from '../facts/notices.ts';
+
+/** Rebuilds an operation's notices from its journal. An uninterrupted run has already sent them. */
+export function noticesOfOperation(op: Operation): Notice[] {
+  const base = { operation: op.id, of: op.kind, container: op.container, since: op.data.detectedAt };
+  const begin =
+    op.kind === 'failover' && op.action?.mode === 'automatic'
+      ? [startedNotice({ ...base, text: startedText(op) }, op.createdAt)]
+      : [];
+  const text =
+    op.steps.findLast(({ note, result }) => note !== '' && result !== 'skipped')?.note ?? op.reason;
+  const copy = resultingCopy(op);
+  const repairs = op.action === null || copy === null ? [] : repairSteps(op.action, copy);
+  const end =
+    op.status === 'running'
+      ? null
+      : endedNotice(
+          {
+            ...base,
+            ...failoverCost(op),
+            ...arrivalOf(op),
+            backupAt: op.data.backupAt,
+            status: op.status,
+            [INTERNAL]: { ...endingOf(op), followUp: repairs.join('; ') || undefined },
+            text,
+          },
+          op.endedAt ?? op.createdAt,
+        );
+  return end === null ? begin : [...begin, end];
+}
+
+type Ended = Omit<Extract<Event, { kind: 'operation-ended' }>, 'kind'>;
+
+/** The `outage` key for `what`, shared by all attempts; empty if there is no outage. */
+function ofOutage(
+  { container, since }: Pick<Ended, 'container' | 'since'>,
+  what: string,
+): Pick<Notice, 'outage'> {
+  return since == null ? {} : { outage: `${container} ${since} ${what}` };
+}
+
+export function startedNotice(
+  event: Pick<Ended, 'operation' | 'container' | 'since' | 'text'>,
+  at: number,
+): Notice {
+  const about = { kind: 'failover-started' } as const;
+  return {
+    ...createNotice(at, 'failover', 'warning', event.container, about, event.text),
+    key: `${event.operation} started`,
+    claims: [{ condition: 'failover-started', subject: event.container, state: 'event' }],
+    ...ofOutage(event, 'started'),
+    ...(event.since == null ? {} : { follows: 'down' }),
+  };
+}
+
+/** The guest is up, although its failover has not ended. */
+export function answersNotice(event: Extract<Event, { kind: 'answers' }>, at: number): Notice {
+  const { operation, container } = event;
+  return {
+    ...createNotice(at, 'failover', 'info', container, aboutArrival(event), ''),
+    ...resultText(event),
+    key: `${operation} answers`,
+    claims: [
+      {
+        condition: 'guest-down',
+        subject: container,
+        state: event[INTERNAL]?.isUnverified === true ? 'unknown' : 'resolved',
+      },
+    ],
+    joins: 'move',
+  };
+}
+
+function urgencyOfEnd({ status, [INTERNAL]: ending }: Ended): Urgency {
+  if (status === 'failed' || status === 'error') return 'urgent';
+  return status === 'cancelled' || (ending?.warnings?.length ?? 0) > 0 ? 'warning' : 'info';
+}
+
+const REPEAT_MOVE = 'repeat your command once the cause is gone';
+
+export function endedNotice(event: Ended, at: number): Notice | null {
+  const { operation, of, container, status, text, next, remedies } = event;
+  if (of !== 'failover' && of !== 'restart' && of !== 'start') return null;
+  const upForMs = event[INTERNAL]?.upForMs ?? 0;
+  const topic = of === 'failover' ? 'failover' : 'restart';
+  return {
+    ...createNotice(at, topic, urgencyOfEnd(event), container, aboutEnd(event), ''),
+    ...(status === 'done'
+      ? resultText(event)
+      : status === 'failed'
+        ? splitOffStep({ text, next })
+        : { text }),
+    key: `${operation} ended`,
+    claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
+    ...(status === 'done' ? bundlingOfSuccess(event) : {}),
+    // The guest was checked before the backup of its copy, during which its node may have failed.
+    ...(status === 'done' && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
+    ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
+    // The usual reason is that the guest's node has returned, and then the guest is about to be up.
+    ...(status === 'cancelled' &&
+    of === 'failover' &&
+    (event.since ?? event[INTERNAL]?.failedNode) !== undefined
+      ? { joins: 'return' }
+      : {}),
+    ...(status === 'cancelled' && event[INTERNAL]?.isPlanned === true
+      ? { joins: 'move', next: REPEAT_MOVE }
+      : {}),
+    ...(event[INTERNAL]?.hasFailedAgain === true ? { follows: 'needs-person', joins: undefined } : {}),
+    ...(next === undefined ? {} : { next, remedies }),
+  };
+}
+
+function aboutEnd(event: Ended): KnownAbout {
+  const { of, status, failback, [INTERNAL]: ending } = event;
+  const name = failback === true ? 'failback' : ending?.isPlanned === true ? 'move' : of;
+  const hasFailed = (ending?.statusLabel ?? status) !== status;
+  if (status === 'cancelled')
+    return {
+      kind: hasFailed && of !== 'failover' ? 'no-help' : 'cancelled',
+      ...(hasFailed && of === 'failover' ? { obstacle: 'failure' } : {}),
+      name,
+      recovery: ending?.isAutomatic === true && event.next === undefined ? 'wait' : undefined,
+    };
+  if (status !== 'done') return { kind: 'failed', name };
+  if (of === 'failover') return aboutArrival(event);
+  return { kind: of === 'start' && ending?.wasDown === false ? 'started' : recoveryKind(ending) };
+}
+
+function recoveryKind(ending: Pick<Ending, 'isUnverified'> | undefined): KnownAbout['kind'] {
+  return ending?.isUnverified === true ? 'unverified' : 'up-again';
+}
+
+type Result = Pick<
+  Ended,
+  'text' | 'failback' | 'node' | 'isStopped' | 'outageMs' | 'uncountedMs' | 'lostMs' | 'backupAt'
+> & {
+  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'isUnverified' | 'followUp' | 'warnings'> &
+    Arrival;
+};
+
+function aboutArrival({
+  failback,
+  isStopped,
+  node,
+  outageMs,
+  uncountedMs,
+  lostMs,
+  backupAt,
+  [INTERNAL]: ending,
+}: Result): KnownAbout {
+  const hasMoved = isStopped === true || ending?.isPlanned === true;
+  return {
+    kind: failback === true ? 'failed-back' : hasMoved ? 'moved' : recoveryKind(ending),
+    name: ending?.failedNode,
+    to: node,
+    downMs: outageMs == null ? undefined : outageMs + (uncountedMs ?? 0),
+    ...(uncountedMs === undefined ? {} : { isUpTo: true }),
+    lostMs: lostMs ?? undefined,
+    backupAt: backupAt ?? undefined,
+    copy: ending?.copy,
+    archive: ending?.archive,
+  };
+}
+
+function resultText(result: Result): Pick<Notice, 'text' | 'next'> {
+  const { followUp, warnings = [], notes = [result.text] } = result[INTERNAL] ?? {};
+  const later = followUp === undefined || warnings.length === 0 ? [] : [followUp];
+  return splitOffStep({ text: [...notes, ...later].join('; '), next: warnings.join('; ') || followUp });
+}
+
+function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 'repeats'> {
+  const { warnings, upForMs = 0, wasDown = true } = event[INTERNAL] ?? {};
+  if (event.of === 'failover')
+    return warnings?.length !== 0 || event.next !== undefined
+      ? { joins: upForMs < UP_DELAY_MS ? 'move' : 'backups' }
+      : { joins: 'move', repeats: `${event.operation} answers` };
+  // The start after a boot ends no outage.
+  return event.of === 'start' && !wasDown ? { follows: 'down' } : { joins: 'recovery' };
+}

@@ -1,0 +1,160 @@
+/** A notice is one fact for a message. An alert is a condition, which becomes a notice when it is due. Pure. */
+
+import * as z from 'zod';
+import { StoredAbout, type About } from '../../../model/about.ts';
+import { conditionOf, type ConditionKey } from '../../../model/conditions.ts';
+import type { Topic } from '../../../model/inventory/notify.ts';
+import { Claim } from '../../../model/items.ts';
+import { StoredRemedies } from '../../../model/remedy.ts';
+import type { Need } from '../../../model/state/need.ts';
+import { MINUTE_MS } from '../../../util/units.ts';
+import { titleOf, type KnownAbout } from './catalogue.ts';
+
+export const Notice = z.object({
+  /** Deduplication key: each fact is reported once. */
+  key: z.string(),
+  /** Identical for all attempts during one outage, so that only the first is reported. */
+  outage: z.string().optional(),
+  at: z.number(),
+  /** When the reported state was last seen, if that was before `at`. */
+  seenAt: z.number().optional(),
+  topic: z.enum(['down', 'up', 'failover', 'restart', 'returned', 'needs-person', 'brake', 'test']),
+  /**
+   * Follows the harm. `urgent`: a guest is or may be down, or data is at risk. `warning`: the guests run, but something
+   * needs attention. `info`: no action is required.
+   */
+  urgency: z.enum(['info', 'warning', 'urgent']),
+  container: z.string().nullable(),
+  /** The facts behind the title. */
+  about: StoredAbout,
+  /** One line. A message shows it if the catalogue cannot word `about`. */
+  title: z.string(),
+  /** Further details; may be empty. */
+  text: z.string(),
+  /** The operator's next step. */
+  next: z.string().optional(),
+  /** The dangerous steps in `text` and `next`. */
+  remedies: StoredRemedies,
+  /** What the notice states, for `items`. Default: an event of its topic. */
+  claims: z.array(Claim).optional(),
+  /** Not sent to targets that get failover messages, which contain this already. */
+  unless: z.literal('failover').optional(),
+  /** This notice reports the guest's outage, so the same message needs no `down` notice for it. */
+  replacesDown: z.literal(true).optional(),
+  /** The first warning about a condition. If that ends before the delivery, it has cost nothing and is no news. */
+  isDispensable: z.literal(true).optional(),
+  /** What the operator is asked to decide: a failover from this node (`cluster/node`). */
+  action: z.object({ kind: z.literal('failover'), place: z.string() }).optional(),
+  /** Sent to every target, whatever its topics. */
+  toAll: z.literal(true).optional(),
+  /** A notice of this topic reports the same event, so its subscribers get no separate message (bundling.ts). */
+  follows: z.enum(['down', 'failover', 'needs-person']).optional(),
+  /** The key of a notice that reports the same. If that one was queued, this one follows it. */
+  repeats: z.string().optional(),
+  /** The event whose other notices this one waits for. */
+  joins: z.enum(['outage', 'move', 'backups', 'recovery', 'return']).optional(),
+});
+export type Notice = z.infer<typeof Notice>;
+
+/** How long the notice that a guest is up waits for the end of its failover: long enough to back up a small copy. */
+export const UP_DELAY_MS = 60_000;
+
+/** By guest: when a message about it last asked for nothing, and until when that holds (invariant 17). */
+export const Holds = z.record(z.string(), z.object({ at: z.number(), until: z.number() }));
+export type Holds = z.infer<typeof Holds>;
+
+/** How long a message that asks for nothing holds, unless it names a later time. */
+export const HOLD_MS = 20 * MINUTE_MS;
+
+export type Urgency = Notice['urgency'];
+
+/** For a text that contains its step, as the terminal shows it. A message has the step on a line of its own. */
+export function splitOffStep({ text, next }: Pick<Notice, 'text' | 'next'>): { text: string; next?: string } {
+  if (next === undefined) return { text };
+  const step = next.replace(/\.$/, '');
+  const start = text.indexOf(step);
+  if (start === -1) return { text, next };
+  return {
+    text: `${text.slice(0, start).replace(/[;.,]? (→ )?$/, '')}${text.slice(start + step.length)}`,
+    next,
+  };
+}
+
+export function failbackAdvice(guest: string): string {
+  return `when some downtime suits you, run \`proxwarden failback ${guest}\` to move back`;
+}
+
+/** `what`: the facts, or a title that is worded elsewhere. */
+export function createNotice(
+  at: number,
+  topic: Topic,
+  urgency: Urgency,
+  container: string | null,
+  what: KnownAbout | string,
+  text: string,
+): Notice {
+  const words = typeof what === 'string' ? { title: what } : worded(container, what);
+  return {
+    key: `${at} ${topic} ${container ?? ''} ${words.title}`,
+    at,
+    topic,
+    urgency,
+    container,
+    ...words,
+    text,
+  };
+}
+
+/** The facts, and their title for this guest alone. */
+export function worded<T extends About>(container: string | null, about: T): { title: string; about: T } {
+  const guests = about.guests ?? (container === null ? [] : [container]);
+  return { title: titleOf({ ...about, guests }, Infinity) ?? about.kind, about };
+}
+
+/** An alert's title and facts, as they are stored. */
+export function wordedAlert({ key, container, title, about }: Alert): Pick<Notice, 'title' | 'about'> {
+  if (about === null) return { title: title ?? key };
+  const { kind = key, name } = conditionOf(key) ?? {};
+  const words = worded(container, { kind, ...(name === '' || name === container ? {} : { name }), ...about });
+  return { ...words, title: title ?? words.title };
+}
+
+export interface AlertContent extends Pick<Notice, 'follows' | 'joins' | 'remedies'> {
+  readonly container: string | null;
+  readonly text: string;
+  /** The operator's next step. */
+  readonly next?: string;
+  readonly replacesDown?: true;
+  readonly action?: Notice['action'];
+}
+
+/** A condition that requires operator action. */
+export interface Alert extends AlertContent {
+  /** Identifies the alert across runs. */
+  readonly key: ConditionKey;
+  /** What differs from the kind and the subject of the key. Null: only `title` words it. */
+  readonly about?: Partial<KnownAbout> | null;
+  /** The heading in `status`, if it is not the title from the catalogue. */
+  readonly title?: string;
+  /** For a broken inventory: identifies the error, whatever its wording. */
+  readonly fingerprint?: string;
+  /** What the alert covers, such as guests. It is sent again as soon as it covers more. */
+  readonly parts?: string[] | undefined;
+  /** As in `Need`. */
+  readonly pendingStep?: Need['pendingStep'];
+  readonly isUnknown?: true;
+  readonly isAboutCopies?: true | undefined;
+  /** Its step ends an outage of its guest, and is not only about a leftover. */
+  readonly isAboutOutage?: boolean;
+  /** When the trouble began, if that may be long before the alert. */
+  readonly beganAt?: number | undefined;
+  /** How long to wait before notifying, because some problems resolve on their own. Default: no delay. */
+  readonly delayMs?: number;
+  /**
+   * Set for conditions that do no harm yet and may last for months. They are sent as warnings and repeated after this
+   * time. Without it, the alert is urgent.
+   */
+  readonly reminderMs?: number;
+  /** No guest is down and no data is at risk. The alert is a warning, but is repeated as often as an urgent one. */
+  readonly isHarmless?: boolean | undefined;
+}

@@ -1,0 +1,176 @@
+/** Decides what is true once an alert has ended. It goes by the alert's key, which is the same in all versions. Pure. */
+
+import { isAboutMissingNode } from '../../../decide/nodes/recheck-after-return.ts';
+import { conditionOf, kindOf, type Condition, type ConditionKind } from '../../../model/conditions.ts';
+import { sentOf, type Need } from '../../../model/state/need.ts';
+import { listed } from '../../../util/text.ts';
+import { riskOf, type KnownAbout } from '../facts/catalogue.ts';
+import { failbackAdvice, worded, type AlertContent, type Notice } from '../facts/notices.ts';
+
+export interface Present {
+  /** The healthy guests, and the online nodes as `cluster/node`. */
+  readonly up: ReadonlySet<string>;
+  /** The guests that are not healthy, although nobody has stopped them. */
+  readonly down: readonly string[];
+  /** When each guest was last failed over or back. */
+  readonly movedAt: ReadonlyMap<string, number>;
+  /** A node has just returned from a failover, which was reported. */
+  readonly hasNodeReturned: boolean;
+  /** The node that has just returned, as `cluster/node`. */
+  readonly returnedNode?: string | undefined;
+  /** Whether a guest whose home is `cluster/node` is on another node. */
+  readonly hasGuestsAway?: (place: string) => boolean;
+  readonly offlineNodes?: readonly string[];
+  /** The online nodes whose API does not respond, although they have not just booted. */
+  readonly silentNodes?: readonly string[];
+  /** The nodes on which ProxWarden is installed. */
+  readonly hosts?: readonly string[];
+  /** The other instance of a mutual pair may have warnings that this one does not know. */
+  readonly hasPeer?: boolean | undefined;
+  /** The keys of the alerts that remain. */
+  readonly open: readonly string[];
+  /** The guests with `mode: protect`. The daily check passes over all others. */
+  readonly checked?: ReadonlySet<string>;
+  /** The guests of the remaining warnings about protection, unless a node's return is their all-clear. */
+  readonly atRisk?: ReadonlySet<string>;
+}
+
+/** What differs from the plain all-clear of the catalogue. */
+type Ending = Partial<Pick<AlertContent, 'text' | 'next' | 'follows' | 'joins'>> & {
+  readonly about?: Partial<KnownAbout>;
+};
+
+/** Null: the end of the alert is no news. */
+export function resolutionOf(
+  key: string,
+  need: Need,
+  present: Present,
+): (AlertContent & Pick<Notice, 'title' | 'about'>) | null {
+  const { container } = need;
+  const condition = conditionOf(key);
+  if (condition === null) return null;
+  const ending = endingOf(condition, need, present);
+  if (ending === null) return null;
+  const { kind, name, subject } = condition;
+  const { about, text = '', ...rest } = ending;
+  // Good news that is not about one guest must not read as an all-clear.
+  const down = container !== null && present.up.has(container) ? [] : present.down;
+  // A title that names no guest or node would also seem to end the warnings of the daily check.
+  const isGeneral = container === null && subject !== 'node' && subject !== 'guest-or-node';
+  const mayHaveWarnings = hasOpen(present, 'ahead') || (present.hasPeer === true && kind !== 'sight');
+  const state = down.length > 0 || (isGeneral && mayHaveWarnings) ? 'ended' : 'resolved';
+  const isInTitle = state === 'ended' && riskOf({ kind, ...about }) !== undefined;
+  return {
+    ...rest,
+    ...worded(container, { kind, name, state, ...about }),
+    container,
+    text: [isInTitle ? '' : text, down.length === 0 ? '' : `not healthy: ${listed(down)}`]
+      .filter(Boolean)
+      .join('; '),
+  };
+}
+
+function endingOf({ kind, name, key }: Condition, need: Need, present: Present): Ending | null {
+  const { up, movedAt } = present;
+  // An alert also ends when its guest is stopped manually, or its guest or node is removed from the inventory.
+  const isUp = up.has(name);
+  const hasMoved = (movedAt.get(name) ?? 0) > (sentOf(need)?.at ?? 0);
+  const guest = (): Ending => {
+    const bundling = hasMoved ? ({ follows: 'failover' } as const) : ({ joins: 'recovery' } as const);
+    if (!isUp) return {};
+    return need.isAboutCopies === true || need.about?.kind === 'unprotected'
+      ? { about: { kind: 'fixed' }, ...bundling }
+      : { about: { kind: 'up' }, ...bundling };
+  };
+  const endings: Partial<Record<ConditionKind, () => Ending | null>> = {
+    container: guest,
+    down: guest,
+    'stopped-by-hand': guest,
+    again: () => (isUp ? {} : { about: { kind: 'container' } }),
+    slow: () => null,
+    uncopied: () =>
+      present.open.includes(`unsaved ${name}`) ? null : isUp ? { about: { kind: 'fixed' } } : {},
+    jobs: () => (hasMoved ? { follows: 'failover' } : {}),
+    off: () => {
+      const advice = present.hasGuestsAway?.(name) === true ? { next: failbackAdvice(`--node ${name}`) } : {};
+      return isUp ? { ...nodeIsBack(name), ...advice } : {};
+    },
+    reset: () => (isUp ? nodeIsBack(name) : null),
+    // The alert also ends when the node fails, or all watchdogs are disarmed.
+    unarmed: () => (isUp && !hasOpen(present, 'disarmed') ? {} : null),
+    'no-spare-vote': () => (present.returnedNode === undefined ? {} : { joins: 'return' }),
+    run: () => (need.about?.kind === 'state-damaged' ? { about: { kind: 'state-damaged' } } : {}),
+    service: () => (present.hosts?.includes(name) === true ? { about: { kind: 'run' } } : {}),
+    split: () => ({ next: 'check the changes that were made during the split' }),
+    ahead: () => {
+      if (isAboutMissingNode(key) && need.parts === undefined && present.returnedNode !== undefined)
+        return nodeIsBack(present.returnedNode);
+      // Obstacles share a title, and differ in the reason before their step. A finding's title is its reason.
+      const reason = need.next === undefined || need.text === '' ? need.title : need.text;
+      const all = need.about?.guests;
+      const guests = all?.filter((each) => present.checked?.has(each) !== false);
+      // An edit of the inventory has ended the checks, but not the problem.
+      if (all !== undefined && all.length > 0 && guests?.length === 0)
+        return {
+          about: { kind: 'unprotected', guests: all, state: 'ended' },
+          text: `no longer checked: ${riskOf({ kind, guests: all, obstacle: name }) ?? reason}`,
+        };
+      // The last all-clear for these guests covers this one.
+      const remains = guests?.every((each) => present.atRisk?.has(each)) === true;
+      const about = { guests, obstacle: name };
+      return {
+        about,
+        text: `no longer applies: ${riskOf({ kind, ...about }) ?? reason}`,
+        ...(remains ? { follows: 'needs-person' } : {}),
+      };
+    },
+    sight: () => withWaitingGuests(monitoringResumed(need, present), need, present),
+  };
+  const ending = endings[kind];
+  return ending === undefined ? {} : ending();
+}
+
+function nodeIsBack(place: string): Ending {
+  return { about: { kind: 'node-back', name: place, state: undefined }, joins: 'return' };
+}
+
+/** An alarm about guests that could not start without quorum ends with their names. */
+function withWaitingGuests(ending: Ending, { about }: Need, { up, hasNodeReturned }: Present): Ending {
+  const guests = about?.kind === 'awaits-node' ? (about.guests ?? []).filter((name) => up.has(name)) : [];
+  if (guests.length === 0 || ending.text !== undefined) return ending;
+  // After a failover, the notice about the old copies already has the node's return as its title.
+  return ending.about?.kind === 'node-back' && hasNodeReturned
+    ? { ...ending, about: { kind: 'up', guests }, text: `the cluster has quorum again, with ${about?.name}` }
+    : { ...ending, text: `${listed(guests)} ${guests.length === 1 ? 'is' : 'are'} up again` };
+}
+
+function monitoringResumed(need: Need, present: Present): Ending {
+  const { up, movedAt, hasNodeReturned, offlineNodes = [], silentNodes = [] } = present;
+  const { at: sentAt = 0, parts = [] } = sentOf(need) ?? {};
+  const monitoring = { about: { state: 'ended' } } as const;
+  if (silentNodes.length > 0)
+    return {
+      ...monitoring,
+      text: `the API of ${listed(silentNodes)} does not respond`,
+      next: `run \`systemctl restart pveproxy pvedaemon\` on ${listed(silentNodes)}`,
+      joins: 'recovery',
+    };
+  // The last of two nodes has regained quorum for a failover, and the other one is still down.
+  if ((offlineNodes.length > 0 || !hasNodeReturned) && [...movedAt.values()].some((at) => at > sentAt))
+    return { ...monitoring, follows: 'failover' };
+  const place = parts.find((part) => part.includes('/') && up.has(part));
+  if (place !== undefined) return nodeIsBack(place);
+  const { kind, name } = need.about ?? {};
+  const quorum =
+    kind === 'no-quorum' && [...up].some((one) => one.endsWith(`/${name}`)) ? ({ kind, name } as const) : {};
+  const lackedQuorum = kind === 'no-quorum' || parts.some((part) => part.includes('/'));
+  if (offlineNodes.length > 0)
+    return lackedQuorum
+      ? { about: { kind: 'without-node', name: listed(offlineNodes), state: 'ended' }, joins: 'recovery' }
+      : { ...monitoring, text: `still offline: ${listed(offlineNodes)}`, joins: 'recovery' };
+  return { about: quorum, joins: 'recovery' };
+}
+
+function hasOpen({ open }: Present, kind: ConditionKind): boolean {
+  return open.some((key) => kindOf(key) === kind);
+}

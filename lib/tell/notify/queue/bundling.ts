@@ -1,0 +1,146 @@
+/** Decides which notices are sent now, so that an operator gets one message per event, not one per guest and step. Pure. */
+
+import { poweredOffTime } from '../../../decide/nodes/switched-off.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
+import type { NotifyTarget } from '../../../model/inventory/notify.ts';
+import type { GuestState, State } from '../../../model/state/state.ts';
+import { storedDecision } from '../../../model/state/told.ts';
+import { HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
+import type { Notice } from '../facts/notices.ts';
+import { hasLostNode, isMoving, type Progress } from '../facts/progress.ts';
+
+/** How long a notice may wait for the rest of its event. */
+const MAX_WAIT_MS = {
+  outage: 30_000,
+  /** Also the time between the reports of a long recovery. */
+  move: 300_000,
+  backups: 900_000,
+  recovery: 300_000,
+  return: 300_000,
+} as const;
+/**
+ * These wait until all moves have ended. An operator who has ordered the moves needs one message, and the advice to power
+ * a fenced node on would cancel its failovers.
+ */
+const AFTER_MOVES = {
+  kinds: new Set<string | undefined>(['failed-back', 'moved', 'off']),
+  maxWaitMs: 6 * HOUR_MS,
+} as const;
+const STAGES_MS = 30_000;
+const LATE_MS = 5 * MINUTE_MS;
+
+/** How late a message is about `own`, which are some of `all` its notices; 0: it has only waited for the rest of its event. */
+export function delayOf(own: readonly Notice[], all: readonly Notice[], now: number): number {
+  const newest = Math.max(...all.map(({ at }) => at));
+  const delays = own.map(({ at, seenAt = at, joins, about }) => {
+    // A node that has rejoined its cluster queues its old alerts again.
+    const from = about?.state === 'past' ? seenAt : AFTER_MOVES.kinds.has(about?.kind) ? newest : at;
+    return now - from > LATE_MS + MAX_WAIT_MS[joins ?? 'outage'] ? now - from : 0;
+  });
+  return Math.max(...delays);
+}
+
+/** Whether more notices of the same event are expected soon. */
+export function isEventOpen({ joins, at, container, about }: Notice, progress: Progress): boolean {
+  const { state, now } = progress;
+  const ageMs = Math.abs(now - at);
+  if (
+    joins === undefined ||
+    ageMs >= (AFTER_MOVES.kinds.has(about?.kind) ? AFTER_MOVES.maxWaitMs : MAX_WAIT_MS[joins])
+  )
+    return false;
+  if (about?.kind === 'off' && !Object.hasOwn(state.needs, `off ${about.name}`)) return false;
+  const place = state.containers[container ?? '']?.current;
+  const onNode = Object.entries(state.containers).filter(
+    ([, { current }]) => place == null || (current?.cluster === place.cluster && current.node === place.node),
+  );
+  switch (joins) {
+    case 'outage':
+      return onNode.some(([, record]) => hasLostNode(record) && !record.down);
+    case 'move':
+      return isMoving(progress) || isFenceUnreported(state);
+    case 'backups':
+      // Each run looks at the old copies of one guest.
+      return about?.kind === 'old-copies' || progress.running.some(({ kind }) => kind === 'failover');
+    case 'recovery':
+      return onNode.some(([name, record]) => isRecovering(state, name, record));
+    case 'return':
+      return (
+        ageMs < returnStagesMs(state, container) ||
+        onNode.some(([name, record]) => hasNodeAgain(state, record, at) && isRecovering(state, name, record))
+      );
+  }
+}
+
+/**
+ * Whether a warning or an all-clear waits for others. The polls of several nodes and the daily check find the effects of
+ * one cause seconds apart. Without frequent polls, the next run would be too late.
+ */
+export function awaitsOthers(
+  { topic, urgency, at, about, joins }: Notice,
+  { state, now }: Progress,
+): boolean {
+  // It waits for the moves instead, and is sent with their result.
+  if (about?.kind === 'off' && joins !== undefined) return false;
+  const isPolled = state.everyMs !== undefined && Math.abs(now - (state.lastRunAt ?? 0)) < 2 * MINUTE_MS;
+  const isCondition = topic === 'needs-person' && about?.kind !== 'request';
+  return isPolled && isCondition && urgency !== 'urgent' && Math.abs(now - at) < STAGES_MS;
+}
+
+/** A node joins its cluster before its API responds, so frequent polls, or those of several hosts, see that in stages. */
+function returnStagesMs({ everyMs, runners, containers }: State, guest: string | null): number {
+  // Only a full run, once a minute, finds the old copies on that node.
+  const awaitsRun =
+    guest === null && Object.values(containers).some(({ lastFailoverAt }) => lastFailoverAt !== null);
+  if (everyMs !== undefined) return awaitsRun ? MINUTE_MS + everyMs : STAGES_MS;
+  return (guest !== null || awaitsRun) && Object.keys(runners).length > 1 ? STAGES_MS : 0;
+}
+
+/** A blocked guest is awaited only if its failure has changed, as it does when its node boots. */
+function isRecovering(state: State, name: string, { down, verdict, streak }: GuestState): boolean {
+  return (
+    down &&
+    (verdict?.kind === 'healthy' ||
+      storedDecision(state.told, name)?.kind !== 'blocked' ||
+      streak?.begunAt !== undefined)
+  );
+}
+
+/** Whether the guest's node has been seen online around `at` or since. */
+function hasNodeAgain({ lastSeenOnline }: State, { current }: GuestState, at: number): boolean {
+  return current !== null && (lastSeenOnline[nodeKey(current)] ?? 0) > at - STAGES_MS;
+}
+
+/** The next run alerts that the node stays powered off. */
+function isFenceUnreported(state: State): boolean {
+  return (
+    state.lastRunAt !== null &&
+    Object.keys(state.fenced).some(
+      (place) =>
+        poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0) !== null &&
+        !Object.hasOwn(state.needs, `off ${place}`),
+    )
+  );
+}
+
+export function isProgram({ via }: NotifyTarget): boolean {
+  return via.kind === 'webhook' || via.kind === 'exec';
+}
+
+/** Divides a target's due entries. Those in neither list keep waiting. A program receives every event at once. */
+export function bundle<T extends { readonly notice: Notice }>(
+  target: NotifyTarget,
+  due: readonly T[],
+  isOpen: (notice: Notice) => boolean,
+): { readonly send: readonly T[]; readonly drop: readonly T[] } {
+  const news = due.filter(
+    ({ notice: { follows } }) => follows === undefined || !target.topics.includes(follows),
+  );
+  if (isProgram(target)) return { send: due, drop: [] };
+  // Whatever waits is sent along, so that no notice overtakes an older one, unless its advice would come too early.
+  if (news.some(({ notice }) => !isOpen(notice)))
+    return { send: due.filter(({ notice }) => notice.about?.kind !== 'off' || !isOpen(notice)), drop: [] };
+  const waits = (entry: T): boolean =>
+    news.includes(entry) || (news.length > 0 && entry.notice.joins !== undefined);
+  return { send: [], drop: due.filter((entry) => !waits(entry)) };
+}

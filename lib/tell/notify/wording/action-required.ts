@@ -1,0 +1,259 @@
+/** Lists what currently requires operator action: the cause and the next step. Pure. */
+
+import { currentSlowness } from '../../../decide/health/slow.ts';
+import { isEndedByReturn } from '../../../decide/nodes/recheck-after-return.ts';
+import { nodeKey, nodeOfHost, parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { conditionOf, kindOf } from '../../../model/conditions.ts';
+import { INTERNAL } from '../../../model/internal.ts';
+import type { Claim, Item } from '../../../model/items.ts';
+import type { Remedy } from '../../../model/remedy.ts';
+import type { Need } from '../../../model/state/need.ts';
+import type { State } from '../../../model/state/state.ts';
+import { oneLine } from '../../../util/text.ts';
+import {
+  groupDetails,
+  groupHeadline,
+  groupMessages,
+  type GuestMessage,
+  nextSteps,
+  reasonsOf,
+} from '../../progress/group-messages.ts';
+import { failedRunKey } from '../conditions/failed-run-alert.ts';
+import { errorStateReason } from '../conditions/guest-alerts.ts';
+import { claimsOf, itemsOf } from '../facts/items.ts';
+import { worded, type Notice } from '../facts/notices.ts';
+import type { OpenAlert } from './compose.ts';
+
+/** `since`: epoch ms. */
+export type RequiredAction = GuestMessage & {
+  readonly since: number;
+  readonly [INTERNAL]?: readonly Claim[];
+  readonly remedies?: readonly Remedy[];
+};
+
+/**
+ * Current errors, and the other alerts of the last run. `busy`: guests with a running operation; `only`: the selected
+ * guests.
+ */
+export function requiredActions(
+  { containers, needs, lastRunAt, ahead, returned, ownNode, failedRuns, runners, silent }: State,
+  busy: ReadonlySet<string>,
+  only?: ReadonlySet<string>,
+): RequiredAction[] {
+  const errors = Object.entries(containers).flatMap(([container, { error }]): RequiredAction[] =>
+    error === null || isAboutFailedNode(needs[`container ${container}`])
+      ? []
+      : [
+          {
+            since: error.at,
+            container,
+            title: `${container} requires action`,
+            ...errorStateReason(container, error),
+            [INTERNAL]: claimsOf({ key: `container ${container}` }, 'present'),
+          },
+        ],
+  );
+  const known = new Set(errors.map(({ container }) => container));
+  // An alert is kept until its guest has been healthy for several runs, so that a flapping service is reported once.
+  for (const [name, { down, verdict }] of Object.entries(containers))
+    if (down && verdict?.kind === 'healthy') known.add(name);
+  // Alerts are as old as the last run. A failover since then has ended those about its guest, and changed the cluster.
+  const moved = Object.keys(containers).filter(
+    (name) => (containers[name]?.lastFailoverAt ?? 0) > (lastRunAt ?? 0),
+  );
+  const hasEnded = (key: string, container: string | null, guests: readonly string[] = []): boolean => {
+    if (container !== null) return moved.includes(container);
+    // An isolated node does not see the polls of the others.
+    if (kindOf(key) === 'service') return ownNode !== undefined;
+    // The advice for a lack of space assumes the guest as the daily check saw it.
+    const hasChanged = (name: string): boolean =>
+      containers[name]?.down === true ||
+      busy.has(name) ||
+      (containers[name]?.lastFailoverAt ?? 0) > (ahead?.at ?? Infinity);
+    if (key === 'ahead target' && guests.length > 0 && guests.every(hasChanged)) return true;
+    // `doctor` has seen the repair.
+    if (kindOf(key) === 'ahead' && ahead?.found.every((found) => `ahead ${found.key}` !== key) === true)
+      return true;
+    return isEndedByReturn(key, { ahead, returned, silent }) || (key === 'sight' && moved.length > 0);
+  };
+  const others = Object.entries(needs).flatMap(
+    ([
+      key,
+      { since, container, title, text, next, remedies, dormant, isUnknown, parts, about },
+    ]): RequiredAction[] =>
+      conditionOf(key)?.inStatus === 'top' &&
+      dormant !== true &&
+      !hasEnded(key, container, about?.guests) &&
+      !known.has(container) &&
+      !isAcknowledged(containers, container, next)
+        ? [
+            {
+              since,
+              container,
+              title,
+              text,
+              ...(next === undefined ? {} : { next }),
+              ...(remedies === undefined ? {} : { remedies }),
+              [INTERNAL]: claimsOf({ key, parts, about }, isUnknown === true ? 'unknown' : 'present'),
+            },
+          ]
+        : [],
+  );
+  return [...failedRunActions({ failedRuns, runners, silent }), ...errors, ...others].filter(
+    ({ container }) => container === null || (!busy.has(container) && (only?.has(container) ?? true)),
+  );
+}
+
+/** The alert about a failed node comes before the error state of its guest. */
+function isAboutFailedNode(need: Need | undefined): boolean {
+  return (
+    need?.dormant !== true && (need?.about?.kind === 'node-down' || need?.about?.kind === 'node-shut-down')
+  );
+}
+
+/** Makes the way back the step of a guest's required action. Without runs, the guest may have none yet. */
+export function withWaysBack(
+  needs: readonly RequiredAction[],
+  { containers }: State,
+  ways: Iterable<readonly [guest: string, advice: string]>,
+  only?: ReadonlySet<string>,
+): RequiredAction[] {
+  const selected = [...ways].filter(([name]) => only?.has(name) ?? true);
+  const own = selected.map(([container, next]): RequiredAction => {
+    const { current, verdict } = containers[container] ?? {};
+    const need = needs.find((each) => each.container === container);
+    const text = verdict?.reason ?? '';
+    return {
+      since: current?.since ?? 0,
+      container,
+      title: `${container} requires action`,
+      text,
+      ...need,
+      next,
+    };
+  });
+  return [...own, ...needs.filter(({ container }) => !own.some((each) => each.container === container))];
+}
+
+/** The sent alerts that are known to still require action. */
+export function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[] {
+  const sent = Object.entries(state.needs)
+    .filter(
+      ([key, { toldAt, dormant, isUnknown, about }]) =>
+        toldAt !== null &&
+        dormant !== true &&
+        (isUnknown !== true || kindOf(key) !== 'ahead') &&
+        // Powering a node on would cancel its failovers.
+        !(kindOf(key) === 'off' && busy.size > 0) &&
+        // The operator has answered the alert about a node whose guests are being recovered.
+        !(kindOf(key) === 'sight' && about?.guests?.some((name) => busy.has(name)) === true),
+    )
+    .map(([key, need]) => [key, { ...need, title: sentTitle(need) }] as const);
+  const elsewhere = sent.flatMap(([key, { title, next }]) =>
+    conditionOf(key)?.inStatus === 'own-line' && next !== undefined && !hasBeenLifted(state, key)
+      ? [{ title, next }]
+      : [],
+  );
+  const atTop = groupMessages(requiredActions({ ...state, needs: Object.fromEntries(sent) }, busy));
+  // A choice is safe only beside the statement of what each version has.
+  const isHarmless = ({ container, remedies = [] }: RequiredAction): boolean =>
+    remedies.length === 0 && !hasOpenChoice(state, container);
+  return [
+    ...atTop.map((group) => ({
+      title: groupHeadline(group),
+      next: group.all.every(isHarmless) ? nextSteps(group.all)[0] : undefined,
+    })),
+    ...elsewhere,
+    ...leftDown(
+      state,
+      new Set([...busy, ...atTop.flatMap(({ all }) => all.flatMap(({ container }) => container ?? []))]),
+    ),
+  ];
+}
+
+function hasOpenChoice({ needs }: State, guest: string | null): boolean {
+  return Object.values(needs).some(
+    ({ container, about, dormant }) =>
+      container === guest && about?.kind === 'two-versions' && dormant !== true,
+  );
+}
+
+/** A guest that passes its checks gets no all-clear while the operator must choose between two versions of it. */
+export function unlessChoiceIsOpen(notice: Notice, readState: () => State | undefined): Notice {
+  const state = notice.topic === 'up' ? readState() : undefined;
+  return state !== undefined && hasOpenChoice(state, notice.container)
+    ? { ...notice, follows: 'needs-person', joins: undefined }
+    : notice;
+}
+
+/** The alarm of a lone node ends with its quorum, a moment before a guest that stays on the failed node has its own. */
+function leftDown({ needs, containers, silent }: State, handled: ReadonlySet<string>): OpenAlert[] {
+  const guests = (needs['sight']?.about?.guests ?? []).filter((name) => {
+    const { current = null, stoppedByHand } = containers[name] ?? {};
+    return !handled.has(name) && current !== null && nodeKey(current) in silent && stoppedByHand === null;
+  });
+  return guests.length === 0 ? [] : [{ title: worded(null, { kind: 'still-down', guests }).title }];
+}
+
+/** The title that the operator has seen. */
+function sentTitle({ container, about, title }: Need): string {
+  return about === undefined ? title : worded(container, about).title;
+}
+
+/** The alert of a pause or a maintenance stays until the next run. */
+function hasBeenLifted({ paused, maintenance, containers, lastRunAt }: State, key: string): boolean {
+  // This alert outlasts its cause, so that it is not sent again each night.
+  if (kindOf(key) === 'slow')
+    return currentSlowness(containers[conditionOf(key)?.name ?? ''], lastRunAt ?? 0) === undefined;
+  const { kind, name = '' } = conditionOf(key) ?? {};
+  return kind === 'paused' ? paused === null : kind === 'maintenance' && !Object.hasOwn(maintenance, name);
+}
+
+/** The hosts whose runs cannot finish, unless ProxWarden has been removed from them since, or they are offline. */
+export function failedRunActions({
+  failedRuns = {},
+  runners,
+  silent,
+}: Pick<State, 'failedRuns' | 'runners' | 'silent'>): RequiredAction[] {
+  const offline = Object.keys(silent).map((place) => parseNodeKey(place).node);
+  return Object.entries(failedRuns)
+    .filter(([host]) => Object.hasOwn(runners, host) && !offline.includes(nodeOfHost(host)))
+    .map(([host, { since, container, title, text, next }]) => ({
+      since,
+      container,
+      title,
+      text,
+      next,
+      [INTERNAL]: claimsOf({ key: failedRunKey(host) }, 'present'),
+    }));
+}
+
+/** Whether an operator has run the suggested `ack` since the last run. */
+function isAcknowledged(
+  guests: State['containers'],
+  guest: string | null,
+  next: string | undefined,
+): boolean {
+  return (
+    guest !== null && guests[guest]?.error === null && next?.includes(`\`proxwarden ack ${guest}\``) === true
+  );
+}
+
+export function requiredActionItems(waiting: readonly RequiredAction[]): Item[] {
+  return waiting.flatMap((action) => itemsOf(action[INTERNAL] ?? [], action));
+}
+
+/** One line per group: `HEADLINE: REASONS → NEXT STEP`. */
+export function requiredActionTexts(waiting: readonly RequiredAction[]): string[] {
+  return groupMessages(waiting).map((group) =>
+    oneLine(`${groupHeadline(group)}: ${[reasonsOf(group).join('; '), ...nextSteps(group.all)].join(' → ')}`),
+  );
+}
+
+/** The lines, with equal texts joined. */
+export function requiredActionLines(waiting: readonly RequiredAction[]): string[] {
+  return groupMessages(waiting).flatMap((group) => [
+    `${groupHeadline(group)}:`,
+    ...groupDetails(group).map((line) => `  ${oneLine(line)}`),
+  ]);
+}

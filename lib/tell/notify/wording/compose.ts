@@ -1,0 +1,189 @@
+/**
+ * Composes a message from notices, in one shape: the title, what to do, what it costs, and the details. Further events
+ * follow under "Also". Pure.
+ */
+
+import type { Item } from '../../../model/items.ts';
+import { groupBy } from '../../../util/lists.ts';
+import { capitalize, listed } from '../../../util/text.ts';
+import { formatMoment, formatSince, formatSpan } from '../../../util/units.ts';
+import { reasonsOf } from '../../progress/group-messages.ts';
+import { effectOf, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf, type Kind } from '../facts/catalogue.ts';
+import { itemsOf } from '../facts/items.ts';
+import type { Message } from '../facts/message.ts';
+import { HOLD_MS, type Holds, type Notice } from '../facts/notices.ts';
+import { delayOf } from '../queue/bundling.ts';
+import { hasEnded, rolesIn, sectionsOf, timeOf, withoutOvertaken, type Section } from './sections.ts';
+
+const NOTHING_TO_DO = 'Nothing to do.';
+const RUNNING: ReadonlySet<string> = new Set<Kind>(['up', 'up-again', 'unverified', 'started']);
+const GUESTS_MAX = 30;
+/** The title of a further event need not fit a lock screen. */
+const ALSO_MAX = 80;
+
+/** An earlier alert that still requires action. */
+export interface OpenAlert {
+  readonly title: string;
+  /** Its step, unless that is dangerous without the rest of the alert. */
+  readonly next?: string | undefined;
+}
+
+/**
+ * Combines notices, so that one node failure does not cause twenty mails. Requires at least one notice. `now`: when it
+ * is sent.
+ */
+export function composeMessage(
+  notices: readonly Notice[],
+  now: number,
+  open: readonly OpenAlert[] = [],
+): Message {
+  const all = notices.toSorted((a, b) => timeOf(a) - timeOf(b));
+  const sections = sectionsOf(all);
+  const shown = sections.flatMap((section) => section.notices);
+  const current = withoutOvertaken(sections, delayOf(all, all, now) > 0);
+  const { top, lead, asking } = rolesIn(current);
+  const others = current.filter((section) => section !== lead);
+  const title = titleLine(lead, others.length);
+  const delayMs = delayOf([...lead.notices, ...(asking?.notices ?? [])], all, now);
+  const body = [
+    ...(title.endsWith('…') ? [headline(lead, TITLE_MAX)] : []),
+    ...bodyOf(lead, title, now, 'Details: '),
+  ];
+  // Such a message is about the open alert itself.
+  const isInHand = lead.first.urgency === 'urgent' || lead.about?.kind === 'request';
+  const start = asking === undefined ? [noStepLine(isInHand ? [] : open)] : askingLines(asking, lead, now);
+  const asksNothing = asking === undefined && (isInHand || open.length === 0);
+  // The guests that are still to come qualify that.
+  if (asksNothing && lead.about?.pending !== undefined) start[0] += ` ${body.shift() ?? ''}`;
+  return {
+    title,
+    text: [
+      ...start,
+      ...(delayMs === 0 ? [] : [`This message was delayed by ${formatSpan(delayMs)}.`]),
+      ...body,
+      ...others
+        .flatMap((section) => (section === asking ? [] : alsoLines(section, asking, now)))
+        .filter((line) => !body.includes(`Details: ${line.trim()}`)),
+    ].join('\n'),
+    topic: top.first.topic,
+    urgency: top.first.urgency,
+    containers: [
+      ...new Set(shown.toSorted((a, b) => timeOf(a) - timeOf(b)).flatMap(({ container }) => container ?? [])),
+    ],
+    items: all.flatMap((notice) =>
+      hasEnded(notice, all)
+        ? noticeItems(notice, undefined).map((item) => ({ ...item, remedies: [] }))
+        : noticeItems(notice, sections.find((section) => section.first === notice)?.steps[0]),
+    ),
+    at: Math.max(...shown.map((notice) => notice.at)),
+    holds: holdsOf(current, now, asksNothing),
+  };
+}
+
+/** A recovery that is promised without a step begins a hold, and the report that the guest runs ends it. */
+function holdsOf(sections: readonly Section[], now: number, asksNothing: boolean): Holds {
+  return Object.fromEntries(
+    sections.flatMap(({ about }) => {
+      const { kind = '', recovery, guests = [], dueAt = 0 } = about ?? {};
+      const isPromise = asksNothing && (recovery !== undefined || kind === 'failover-started');
+      const hold = isPromise ? { at: now, until: Math.max(now + HOLD_MS, dueAt) } : { at: 0, until: 0 };
+      return isPromise || RUNNING.has(kind) ? guests.map((guest) => [guest, hold] as const) : [];
+    }),
+  );
+}
+
+/** `step`: that of its section, which may come from the catalogue. */
+function noticeItems(notice: Notice, step: string | undefined): Item[] {
+  const { claims, topic, container, next = step } = notice;
+  return itemsOf(claims ?? [{ condition: topic, subject: container, state: 'event' }], { ...notice, next });
+}
+
+function headline({ about, first }: Section, room: number): string {
+  return (about && titleOf(about, room)) ?? first.title;
+}
+
+/** The count of further events gives way to the words. A title that is still too long ends with a whole word. */
+function titleLine(lead: Section, further: number): string {
+  const count = further === 0 ? '' : ` (+${further})`;
+  const titles = [`${headline(lead, TITLE_MAX - count.length)}${count}`, headline(lead, TITLE_MAX)];
+  const start = headline(lead, TITLE_MAX).slice(0, TITLE_MAX);
+  return titles.find(({ length }) => length <= TITLE_MAX) ?? `${start.replace(/[,:;]? \S*$/, '')}…`;
+}
+
+/** A step that belongs to a further event brings that event along. */
+function askingLines(asking: Section, lead: Section, now: number): string[] {
+  if (asking === lead) return stepLines(lead.steps, lead);
+  const title = headline(asking, ALSO_MAX);
+  const [first = '', ...more] = asking.steps;
+  return [
+    `→ ${title}: ${sentence(first)}`,
+    ...indented([...stepLines(more, asking), ...bodyOf(asking, title, now)]),
+  ];
+}
+
+function alsoLines(section: Section, asking: Section | undefined, now: number): string[] {
+  const title = headline(section, ALSO_MAX);
+  const steps = section.steps.filter((step) => asking?.steps.includes(step) !== true);
+  return [
+    `Also: ${formatMoment(timeOf(section.first), now)} ${title}`,
+    ...indented([...stepLines(steps, section), ...bodyOf(section, title, now)]),
+  ];
+}
+
+function indented(lines: readonly string[]): string[] {
+  return lines.map((line) => `  ${line}`);
+}
+
+function sentence(text: string): string {
+  return text.endsWith('.') ? text : `${text}.`;
+}
+
+function stepLines(steps: readonly string[], { about }: Section): string[] {
+  return steps.map((step) => {
+    // Names and URLs keep their case.
+    const [word = ''] = step.split(/[ ,;]|: /);
+    const isName = !/^[a-z]+$/.test(word) || about?.guests?.includes(word) === true;
+    return `→ ${sentence(isName ? step : capitalize(step))}`;
+  });
+}
+
+function noStepLine([first, ...more]: readonly OpenAlert[]): string {
+  if (first === undefined) return NOTHING_TO_DO;
+  const { title, next = SEE_STATUS } = first;
+  return `→ Still open${more.length === 0 ? '' : ` (1 of ${more.length + 1})`}: ${title}; ${next.replace(/\.$/, '')}.`;
+}
+
+/** What the event costs, and then only what its title and steps lack. `label` starts the details. */
+function bodyOf(section: Section, title: string, now: number, label = ''): string[] {
+  const { about, each, steps } = section;
+  const since = about?.state === 'past' ? undefined : about?.since;
+  const effect = [
+    ...(about === undefined ? [] : effectOf(about, now, each)),
+    ...(since === undefined ? [] : [`Open for ${formatSince(since, now)}.`]),
+  ];
+  const details = detailsOf(section, title).map((line, index) => (index === 0 ? `${label}${line}` : line));
+  const words = new Set([title, ...steps, ...effect, ...details].join(' ').match(/[\w-]+(\.[\w-]+)*/g));
+  const guests = [...(about?.guests ?? []), ...(about?.others ?? [])];
+  const unnamed = guests.every((guest) => words.has(guest)) ? [] : [`Guests: ${listed(guests, GUESTS_MAX)}.`];
+  return [...effect, ...unnamed, ...details];
+}
+
+/** One line for the guests that have the same reasons. */
+function detailsOf({ notices, first, about }: Section, title: string): string[] {
+  const all = [...groupBy(notices, ({ container }) => container)].map(([container, own]) => {
+    // The end of a move repeats the report that its guest is up.
+    const newest = first.topic === 'failover' && container !== null ? own.slice(-1) : own;
+    const texts = newest.map((notice) => withoutOmitted(notice.text, notice));
+    return { container, title: '', text: [...new Set(texts)].filter(Boolean).join('; ') };
+  });
+  const areNamed = all.every(({ container, text }) => text !== '' && title.includes(container ?? ''));
+  const isShared = all.every(({ text }) => text === all[0]?.text);
+  const reasons = reasonsOf({ all, subject: areNamed || isShared ? title : null });
+  const quote = about !== undefined && quotesTitle(about) ? withoutOmitted(first.title, first) : '';
+  return quote === '' ? reasons : [[quote, ...reasons.slice(0, 1)].join(': '), ...reasons.slice(1)];
+}
+
+function withoutOmitted(text: string, { about }: Notice): string {
+  const rest = (about?.omitted ?? []).reduce((left, part) => left.replace(part, ''), text);
+  return rest === text ? text : rest.replaceAll(/^[;.] |[;.] (?=[;.] )|;? $/g, '');
+}

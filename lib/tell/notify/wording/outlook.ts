@@ -1,0 +1,112 @@
+/** Adds to a notice what ProxWarden is doing about an outage, and which guests are still on their way. Pure. */
+
+import { decisionEntry, isQueued, stoppingGate } from '../../../decide/gate.ts';
+import { startElsewhereAdvice } from '../../../decide/requests/batch-request.ts';
+import { expectedArrivals } from '../../../decide/times/forecast.ts';
+import type { About } from '../../../model/about.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
+import type { Decision } from '../../../model/decision.ts';
+import { INTERNAL } from '../../../model/internal.ts';
+import { getOwn } from '../../../util/lists.ts';
+import { listed } from '../../../util/text.ts';
+import type { Kind } from '../facts/catalogue.ts';
+import type { Notice } from '../facts/notices.ts';
+import type { Progress } from '../facts/progress.ts';
+
+const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'unverified', 'moved', 'failed-back']);
+
+export function withOutlook(notice: Notice, progress: Progress): Notice {
+  return withSkippedGuests(withRecovery(withoutRefusedFailback(notice, progress), progress), progress);
+}
+
+/** The news of a node's return advises a failback, which is refused for a guest that has failed since its move. */
+function withoutRefusedFailback(notice: Notice, { state, running }: Progress): Notice {
+  const { about, container } = notice;
+  if (about?.kind !== 'node-back' || about.copy === undefined || container === null) return notice;
+  const isFailing = getOwn(state.containers, container)?.verdict?.kind === 'unhealthy';
+  if (!isFailing || expectedArrivals(running, state).has(container)) return notice;
+  return { ...notice, next: undefined, about: { ...about, failbackMs: undefined } };
+}
+
+/** The news of a recovery names the guests that stay on the failed node, because they were stopped before. */
+function withSkippedGuests(notice: Notice, { state: { containers, silent }, guests }: Progress): Notice {
+  const { kind = '', name: node } = notice.about ?? {};
+  if (!ARRIVED.has(kind) || node === undefined) return notice;
+  const names = Object.entries(containers).flatMap(([name, { current, stoppedByHand }]) =>
+    stoppedByHand !== null &&
+    guests?.[name]?.mode === 'protect' &&
+    current?.node === node &&
+    nodeKey(current) in silent
+      ? name
+      : [],
+  );
+  if (names.length === 0) return notice;
+  const were = names.length === 1 ? 'was' : 'were';
+  const step = `the failover has skipped ${listed(names)}, which ${were} stopped before ${node} failed; ${startElsewhereAdvice(...names)}`;
+  return { ...notice, next: [notice.next ?? [], step].flat().join('; ') };
+}
+
+function withRecovery(notice: Notice, { state, running, decisions }: Progress): Notice {
+  const { about, container, topic } = notice;
+  if (about === undefined) return notice;
+  const adding = (facts: Partial<About>): Notice => ({ ...notice, about: { ...about, ...facts } });
+  const arrivals = expectedArrivals(running, state);
+  // A late report may find its guest on the way back.
+  const pending = [...arrivals].filter(([name]) => name !== container);
+  if (ARRIVED.has(about.kind) && pending.length > 0)
+    return adding({
+      pending: pending.map(([name]) => name),
+      dueAt: Math.max(...pending.map(([, at]) => at)),
+    });
+  if (container !== null && (about.kind === 'node-down' || about.kind === 'node-shut-down'))
+    return adding({ others: failingGuests(state, about.name).filter((name) => !arrivals.has(name)) });
+  if (topic !== 'down' && about.kind !== 'failover-started') return notice;
+  // The announcement of a long recovery names all of its guests.
+  if (container === null)
+    return about.guests?.some((name) => arrivals.has(name)) === true ? notice : adding({ state: 'past' });
+  const decision = topic === 'down' ? decisions?.get(container) : undefined;
+  const name = decision?.verdict[INTERNAL]?.offlineNode;
+  // The title then names the node, and the failed checks add nothing.
+  const ofNode = name === undefined ? {} : { name, omitted: [notice.text] };
+  const op = running.find((each) => each.container === container);
+  if (op?.kind === 'failover' || arrivals.has(container))
+    return adding({ ...ofNode, recovery: 'failover', dueAt: arrivals.get(container) });
+  if (op?.kind === 'restart' || op?.kind === 'start') return adding({ recovery: 'restart' });
+  if (topic !== 'down') return notice;
+  if (decision?.kind !== 'wait' || !isStored(decision, state))
+    return { ...notice, ...earlierStep(notice, state) };
+  if (isQueued(decision)) return adding({ ...ofNode, recovery: 'failover' });
+  const wait = stoppingGate(decision);
+  // Only a guest that ProxWarden may recover passes the gate `auto`.
+  if (wait === undefined || !decision.gates.some(({ gate, ok }) => gate === 'auto' && ok)) return notice;
+  const dueAt = Math.max(
+    ...decision.gates.flatMap((gate) => (gate.ok ? [] : (gate[INTERNAL]?.dueAt ?? Infinity))),
+  );
+  return dueAt === Infinity
+    ? { ...adding({ ...ofNode, recovery: 'wait' }), text: `${wait.evidence}; ${notice.text}` }
+    : adding({ ...ofNode, recovery: 'wait', dueAt });
+}
+
+/** After a shutdown, a node's guests have grace periods that end at different times. */
+function failingGuests({ containers }: Progress['state'], place: string | undefined): string[] {
+  return Object.entries(containers).flatMap(([name, { current, verdict, stoppedByHand }]) =>
+    current !== null && nodeKey(current) === place && verdict?.kind !== 'healthy' && stoppedByHand === null
+      ? name
+      : [],
+  );
+}
+
+/** The stored decision may be a later one, of another host. */
+function isStored(decision: Decision, { told }: Progress['state']): boolean {
+  const [key, signature] = decisionEntry(decision);
+  return told[key] === signature;
+}
+
+/** A guest can require action before it has failed often enough to count as down. */
+function earlierStep(
+  { container, at }: Notice,
+  { needs }: Progress['state'],
+): Pick<Notice, 'next' | 'remedies'> {
+  const { next, remedies, dormant, toldAt } = getOwn(needs, `container ${container}`) ?? {};
+  return next !== undefined && dormant !== true && (toldAt ?? Infinity) < at ? { next, remedies } : {};
+}
