@@ -1,9 +1,10 @@
 /**
  * Plays the same random stories (test/compare/) on a commit and on the working tree, and exits with 1 if one ends worse,
- * or violates an invariant: its guest stays down, or a notification is missing or false.
+ * or violates an invariant: its guest stays down, or a notification is missing, false or contradictory. It also exits
+ * with 1 if outages cause too many messages.
  *   npm run compare                  against the last release
  *   npm run compare -- OLD [NEW]     against the commit OLD; NEW replaces the working tree
- * RUNS=60 plays fewer stories. SEED=12 plays one, and shows both timelines.
+ * RUNS=60 plays fewer stories. SEED=12,20-30 plays those. SEED=12 plays one, and shows both timelines.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -12,13 +13,16 @@ import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import pLimit from 'p-limit';
 import { wrapLines } from '../../lib/tell/formats/wrap.ts';
+import { faultsOf, figuresOf, isLoud, noiseOf } from '../../test/compare/noise.ts';
 import { judge, VERDICTS, type Measure, type Result } from '../../test/compare/outcome.ts';
 import { CACHE, Side } from '../../test/compare/side.ts';
-import { describeStory, storyOf } from '../../test/compare/story.ts';
+import { describeStory, FIRST_WITH_THREE_GUESTS, storyOf } from '../../test/compare/story.ts';
 import { PREVIOUS } from '../../test/support/harness/previous-release.ts';
 import { RUNS, SEED } from '../../test/support/switches.ts';
 
 const STORIES = 300;
+/** For each so many stories, one with three guests is added. */
+const STORIES_PER_LARGER = 10;
 /** Each process needs seconds to optimize the program, but grows with each story. */
 const STORIES_PER_PROCESS = 50;
 
@@ -38,15 +42,36 @@ function countOf(name: string, value: string): number {
   return Number(value);
 }
 
+function range(first: number, length: number): number[] {
+  return Array.from({ length }, (_, n) => first + n);
+}
+
+function seedsOf(list: string): number[] {
+  const parts = list.split(',').flatMap((part) => {
+    const [first = 0, last = first, ...rest] = part.split('-').map((each) => countOf('SEED', each));
+    if (last < first || rest.length > 0) problems.push(`SEED needs a range such as 20-30, not ${part}`);
+    return problems.length > 0 ? [] : range(first, last - first + 1);
+  });
+  return [...new Set(parts)];
+}
+
 const [oldCommit = '', newCommit = null] = refs.map(commitOf);
 const length = countOf('RUNS', RUNS ?? `${STORIES}`);
-const onlySeed = SEED === undefined ? undefined : countOf('SEED', SEED);
+const chosen = SEED === undefined ? undefined : seedsOf(SEED);
 if (refs.length > 2) problems.push('usage: npm run compare -- [OLD [NEW]]');
 if (problems.length > 0) {
   console.error(problems.join('\n'));
   process.exit(2);
 }
-const seeds = onlySeed === undefined ? Array.from({ length }, (_, n) => n + 1) : [onlySeed];
+const seeds = chosen ?? [
+  ...range(1, length),
+  ...range(FIRST_WITH_THREE_GUESTS, Math.floor(length / STORIES_PER_LARGER)),
+];
+const isSingle = chosen?.length === 1;
+
+function allFaults({ faults, transcript }: Result): string[] {
+  return [...faults, ...faultsOf(noiseOf(transcript))];
+}
 
 /** Plays what the caches lack. The second side plays backward, which exposes what one story leaves for the next. */
 async function playAll(sides: readonly Side[], beyond: string): Promise<void> {
@@ -70,13 +95,13 @@ async function playAll(sides: readonly Side[], beyond: string): Promise<void> {
 function report(seed: number, old: Result, next: Result): string {
   const [before, after] = [old.outcome, next.outcome];
   const print = (verdict: string, ...lines: string[]): string => {
-    const replay = SEED === undefined ? [`SEED=${seed} npm run compare -- ${refs.join(' ')}`] : [];
-    const faults = next.faults.map((fault) => `fault: ${fault}`);
+    const replay = isSingle ? [] : [`SEED=${seed} npm run compare -- ${refs.join(' ')}`];
+    const faults = allFaults(next).map((fault) => `fault: ${fault}`);
     const details = [describeStory(storyOf(seed)), ...lines, ...faults, ...replay].map((line) => `  ${line}`);
     console.log(`${wrapLines([`seed ${seed}: ${verdict}`, ...details].join('\n'), 80, true)}\n`);
     return verdict;
   };
-  if (old.timeline !== undefined) console.log(`=== before\n${old.timeline}\n\n=== after\n${next.timeline}\n`);
+  if (isSingle) console.log(`=== before\n${old.timeline}\n\n=== after\n${next.timeline}\n`);
   if (typeof before === 'string' || typeof after === 'string')
     return print(
       'broken off',
@@ -84,7 +109,7 @@ function report(seed: number, old: Result, next: Result): string {
       ...(typeof after === 'string' ? [`after: ${after}`] : []),
     );
   const { verdict, worse, better } = judge(before, after);
-  if (worse.length + next.faults.length === 0 && SEED === undefined) return verdict;
+  if (worse.length + allFaults(next).length === 0 && !isSingle) return verdict;
   const changes = (label: string, keys: readonly Measure[]): string[] =>
     keys.length === 0
       ? []
@@ -92,12 +117,34 @@ function report(seed: number, old: Result, next: Result): string {
   return print(verdict, ...changes('worse', worse), ...changes('better', better));
 }
 
+/** Prints the figures of both sides. Returns whether the new one meets all goals. */
+function reportNoise(old: Side, next: Side): boolean {
+  const noise = (side: Side, seed: number) => noiseOf(side.resultOf(seed).transcript);
+  const [before = [], after = []] = [old, next].map((side) =>
+    figuresOf(seeds.map((seed) => noise(side, seed))),
+  );
+  const cells = (...values: (string | number)[]): string =>
+    values
+      .map((value) => `${typeof value === 'number' ? Number(value.toFixed(2)) : value}`.padStart(8))
+      .join('');
+  console.log(`\n${''.padEnd(44)}${cells('before', 'after', 'goal')}`);
+  for (const [n, { name, value, goal, isMissed }] of after.entries())
+    console.log(
+      `${name.padEnd(44)}${cells(before[n]?.value ?? '', value, goal)}${isMissed ? '  missed' : ''}`,
+    );
+  const loud = seeds.filter((seed) => isLoud(noise(next, seed)));
+  if (loud.length > 0) console.log(wrapLines(`over six messages: ${loud.join(', ')}`, 80, true));
+  return !after.some(({ isMissed }) => isMissed);
+}
+
 mkdirSync(CACHE, { recursive: true });
-const work = mkdtempSync(resolve(CACHE, 'work-'));
+const work = mkdtempSync(resolve('.build', 'compare-'));
 try {
   const beyond = resolve(work, 'beyond');
   writeFileSync(beyond, '');
   const [old, next] = await Promise.all([Side.build(oldCommit, work), Side.build(newCommit, work)]);
+  // A single story is played anew, so that it can show a difference between two plays of one program.
+  if (isSingle) next.results.clear();
   await playAll([old, next], beyond);
   const verdicts = seeds.map((seed) => report(seed, old.resultOf(seed), next.resultOf(seed)));
   const counts = [...VERDICTS, 'broken off'].map((kind) => [verdicts.filter((v) => v === kind).length, kind]);
@@ -105,14 +152,22 @@ try {
   const fired = troubled.filter((seed) => old.resultOf(seed).hasFired || next.resultOf(seed).hasFired);
   console.log(counts.flatMap(([count, kind]) => (count === 0 ? [] : `${count} ${kind}`)).join(', '));
   const [faultyBefore = 0, faulty = 0] = [old, next].map(
-    (side) => seeds.filter((seed) => side.resultOf(seed).faults.length > 0).length,
+    (side) => seeds.filter((seed) => allFaults(side.resultOf(seed)).length > 0).length,
   );
   console.log(`${faulty} with a fault, ${faultyBefore} before`);
   console.log(`${fired.length} of ${troubled.length} troubles met a recovery`);
+  const isCalm = reportNoise(old, next);
+  if (old.isStale || next.isStale) console.log('STALE=1: some results may be from an earlier lab or harness');
   const connections = readFileSync(beyond, 'utf8');
   if (connections !== '') console.error(`stories have tried to reach beyond loopback:\n${connections}`);
   process.exitCode =
-    verdicts.includes('worse') || verdicts.includes('broken off') || faulty > 0 || connections !== '' ? 1 : 0;
+    verdicts.includes('worse') ||
+    verdicts.includes('broken off') ||
+    faulty > 0 ||
+    !isCalm ||
+    connections !== ''
+      ? 1
+      : 0;
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

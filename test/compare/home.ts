@@ -12,20 +12,33 @@ import { withBlocks } from '../support/harness/inventory.ts';
 import type { Stage } from '../support/harness/stage.ts';
 import { WorldFile } from '../support/harness/world.ts';
 import { MIB_PER_GB, MIB_PER_S, type Story } from './story.ts';
+import type { Change } from './transcript.ts';
 
 export type Layout = Pick<Story, 'setup' | 'nodes' | 'isVm' | 'gigabytes' | 'room'> &
-  Partial<Pick<Story, 'stopSeconds'>> & {
+  Partial<Pick<Story, 'stopSeconds' | 'guests'>> & {
     /** Further lines of the guest's config. */
     readonly config?: Readonly<Record<string, string>>;
   };
 
 const NET = 'name=eth0,bridge=vmbr0,gw=10.0.0.1,hwaddr=BC:24:11:00:00:65,ip=10.0.0.101/16,type=veth';
 
+/** The guests beside `web`. Their services never fail, but their node may. */
+const NEIGHBORS = [
+  { name: 'wiki', vmid: 102 },
+  { name: 'shop', vmid: 103 },
+] as const;
+const NEIGHBOR_MIB = 2 * MIB_PER_GB;
+
+function neighborsOf({ guests }: Layout): readonly (typeof NEIGHBORS)[number][] {
+  return guests === 3 ? NEIGHBORS : [];
+}
+
 function usesInit({ setup }: Pick<Layout, 'setup'>): boolean {
   return setup.startsWith('init') || setup === 'mutual';
 }
 
-function worldOf({ setup, nodes, isVm, gigabytes, room, stopSeconds = 0, config = {} }: Layout): WorldFile {
+function worldOf(layout: Layout): WorldFile {
+  const { setup, nodes, isVm, gigabytes, room, stopSeconds = 0, config = {} } = layout;
   const usedMiB = gigabytes * MIB_PER_GB;
   const web = {
     vmid: 101,
@@ -38,13 +51,23 @@ function worldOf({ setup, nodes, isVm, gigabytes, room, stopSeconds = 0, config 
     ...(stopSeconds === 0 ? {} : { shutdownSeconds: stopSeconds }),
     ...(isVm ? { agent: true, config } : { config: { net0: NET, ...config } }),
   };
+  const neighbors = neighborsOf(layout).map(({ name, vmid }) => ({
+    vmid,
+    name,
+    node: 'pve1',
+    storage: 'local-lvm',
+    serves: [`http 10.0.0.${vmid}:80`],
+    diskMiB: 2400,
+    usedMiB: NEIGHBOR_MIB,
+    config: { net0: NET.replace(':65,', `:${vmid.toString(16)},`).replace('.101/', `.${vmid}/`) },
+  }));
   const nas = { id: 'nas', type: 'nfs', server: '10.0.0.9', content: ['backup'], shared: true, sizeMiB: 4e6 };
   const storage = setup === 'init without NAS' ? 'local' : setup === 'mutual' ? 'pbs-pve2' : 'nas';
   const servers = Object.entries(ADDRESSES).map(([node, server]) => {
     const id = `pbs-${node}`;
     return { ...nas, id, type: 'pbs', server, export: id };
   });
-  const poolMiB = Math.round((room + 0.5) * usedMiB * 1.05 + 3072);
+  const poolMiB = Math.round((room + 0.5) * (usedMiB + neighbors.length * NEIGHBOR_MIB) * 1.05 + 3072);
   const common = {
     rootLogin: usesInit({ setup }),
     drills: setup === 'standby',
@@ -63,14 +86,20 @@ function worldOf({ setup, nodes, isVm, gigabytes, room, stopSeconds = 0, config 
     ...(setup === 'mutual' ? { cluster: null, nodes: ['pve1'], others: { second } } : {}),
     onNodes: usesInit({ setup }),
     outside: ['10.0.0.1:0', '10.0.0.9:0', '10.0.0.9:2049'],
-    containers: isVm ? [] : [web],
+    containers: isVm ? neighbors : [web, ...neighbors],
     vms: isVm ? [web] : [],
     jobs: [{ id: 'nightly', storage, prune: { 'keep-last': 3 } }],
-    backups: [{ vmid: 101, storage, age: '15h' }],
+    backups: [web, ...neighbors].map(({ vmid }) => ({ vmid, storage, age: '15h' })),
   });
 }
 
-function inventoryOf({ setup }: Layout, nodes: readonly string[]): string {
+function inventoryOf(layout: Layout, nodes: readonly string[]): string {
+  const { setup } = layout;
+  const targets = `[${[...nodes.slice(1), 'pve1'].join(', ')}]`;
+  const neighbors = neighborsOf(layout).map(
+    ({ name, vmid }) =>
+      `  ${name}: { vmid: ${vmid}, nodes: ${targets}, checks: ['http://10.0.0.${vmid}/'] }\n`,
+  );
   return withBlocks(`cluster: home
 api: $${nodes.length === 2 ? 'two' : 'three'}-nodes
 notify: { to: [ntfy: { url: env:NTFY_URL }] }
@@ -82,10 +111,10 @@ defaults:
 guests:
   web:
     vmid: 101
-    nodes: [${[...nodes.slice(1), 'pve1'].join(', ')}]
+    nodes: ${targets}
     checks: ['http://10.0.0.101/']
     ${setup === 'standby' ? 'standby: { node: pve2 }' : ''}
-`);
+${neighbors.join('')}`);
 }
 
 export class TimedHome {
@@ -96,6 +125,8 @@ export class TimedHome {
   /** When the owner's last command ended. */
   typedAt = 0;
   onTick = (): void => undefined;
+  /** Called for the changes that the lab does not show. `at`: by default, now. */
+  onChange: (kind: Change['kind'], at?: number) => void = () => undefined;
   readonly #layout: Layout;
   #polledMinute = 0;
 
@@ -114,7 +145,7 @@ export class TimedHome {
         hasNoNas: setup === 'init without NAS',
       },
       worldOf(layout),
-      ['web'],
+      ['web', ...neighborsOf(layout).map(({ name }) => name)],
     );
     this.stage = this.home.stage;
     this.home.service = ONE_POLL;
@@ -159,6 +190,16 @@ export class TimedHome {
     return this.running?.services.every(({ up }) => up) === true;
   }
 
+  /** The guests that do not serve. */
+  get down(): string[] {
+    const { names, silence } = this.home;
+    return names.filter((name) => (name === 'web' ? !this.isUp : silence.serving(name) === undefined));
+  }
+
+  get areAllUp(): boolean {
+    return this.down.length === 0;
+  }
+
   /** Whether a node backs up or restores. */
   get isCopying(): boolean {
     return this.stage.labs.all.some(({ busyNodes }) => busyNodes.length > 0);
@@ -173,7 +214,7 @@ export class TimedHome {
     const changes = this.stage.labs.all.map(({ events }) => events.at(-1)?.at ?? 0);
     const changedAt = Math.max(...changes, this.typedAt, this.noRunsUntil);
     const quietMinutes = (this.now - changedAt) / MINUTE_MS;
-    if (this.isUp && this.#polledMinute > 0) return quietMinutes > 9 ? 60 : 3;
+    if (this.areAllUp && this.#polledMinute > 0) return quietMinutes > 9 ? 60 : 3;
     if (this.isCopying) return 5;
     return quietMinutes > 10 ? 3 : 1;
   }

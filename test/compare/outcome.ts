@@ -1,6 +1,7 @@
 /** The outcome of a story, and the rule by which one outcome is clearly worse than another. Pure. */
 
 import * as z from 'zod';
+import { Transcript } from './transcript.ts';
 
 /** Less is better. Those without `last` are counted before the last node failure, which ends every story. */
 export const Outcome = z.object({
@@ -81,6 +82,7 @@ export const Result = z.object({
   faults: z.array(z.string()),
   /** Whether the story's trouble met something. */
   hasFired: z.boolean(),
-  timeline: z.string().optional(),
+  transcript: Transcript,
+  timeline: z.string(),
 });
 export type Result = z.infer<typeof Result>;

@@ -7,7 +7,6 @@ import { asksToAct, commandsOf, stepsOf, type Command } from './steps.ts';
 
 /** As in invariant 30. */
 const MAX_COMMANDS = 4;
-const FAILOVER = { line: 'proxwarden failover web', on: undefined };
 
 type Result = Awaited<ReturnType<typeof atTerminal>>;
 
@@ -63,7 +62,7 @@ export class Owner {
   async wait(quietMinutes: number, isDone = (): boolean => false): Promise<void> {
     const timed = this.#timed;
     const limit = timed.now + this.#patienceMs;
-    for (let quiet = 0; !timed.isUp && !isDone() && quiet < quietMinutes && timed.now < limit;) {
+    for (let quiet = 0; !timed.areAllUp && !isDone() && quiet < quietMinutes && timed.now < limit;) {
       await timed.tick();
       quiet = timed.isBusy ? 0 : quiet + 1;
     }
@@ -73,7 +72,7 @@ export class Owner {
   async followAlert(most: number): Promise<void> {
     let open = this.#advised;
     const tried: string[] = [];
-    while (tried.length < most && !this.#timed.isUp) {
+    while (tried.length < most && !this.#timed.areAllUp) {
       const command = open.find(({ line }) => !tried.includes(line));
       if (command === undefined) return;
       tried.push(command.line);
@@ -93,11 +92,13 @@ export class Owner {
     const doneOnNodes: string[] = [];
     const next = (): Command | undefined =>
       open.find(({ line }) => ![...failed, ...doneOnNodes].includes(line));
-    for (let n = 0; n < MAX_COMMANDS && !timed.isUp; n += 1) {
+    for (let n = 0; n < MAX_COMMANDS && !timed.areAllUp; n += 1) {
+      const [guest] = timed.down;
+      const failover = { line: `proxwarden failover ${guest}`, on: undefined };
       if (next() === undefined)
-        open = [...this.#printed((await this.type('proxwarden status web')).output), ...open];
-      const mayTry = timed.stage.machines.alive.size === 0 && !failed.includes(FAILOVER.line);
-      const command = next() ?? (mayTry ? FAILOVER : undefined);
+        open = [...this.#printed((await this.type(`proxwarden status ${guest}`)).output), ...open];
+      const mayTry = timed.stage.machines.alive.size === 0 && !failed.includes(failover.line);
+      const command = next() ?? (mayTry ? failover : undefined);
       if (command === undefined) {
         await this.wait(6);
         continue;
@@ -161,6 +162,7 @@ export class Owner {
     } catch (error) {
       return { code: 1, output: String(error) };
     }
+    timed.onChange('the owner acts');
     [timed.typedAt, this.obeyedAt] = [timed.now, timed.now];
     return { code: 0, output: '' };
   }
@@ -176,14 +178,19 @@ export class Owner {
     const isOff = home.nodes.map(
       (node) => [new RegExp(`Is \\S*${node} powered off`), home.isOn(node) ? 'no' : 'yes'] as const,
     );
-    const replies = [...isOff, [/run alone since/, 'no'], [/guest's name/, 'web'], [/./, 'yes']] as const;
+    const guest = home.names.find((name) => line.split(' ').includes(name)) ?? 'web';
+    const replies = [...isOff, [/run alone since/, 'no'], [/guest's name/, guest], [/./, 'yes']] as const;
     // A command that ends within seconds must not cost the owner a minute.
     const meanwhile = (): Promise<void> => timed.tick(timed.now === now ? now + 5_000 : Infinity);
+    if (!line.startsWith('proxwarden status')) timed.onChange('the owner acts');
     const result = await atTerminal(stage, line.slice('proxwarden '.length), replies, meanwhile);
     timed.typedAt = timed.now;
     if (result.code === 0 && !line.startsWith('proxwarden status')) this.obeyedAt = now;
     const minutes = /^proxwarden (?:pause|maintenance).* --for (\d+)m/.exec(line)?.[1];
-    if (minutes !== undefined) this.suspendedUntil = timed.now + Number(minutes) * MINUTE_MS;
+    if (minutes !== undefined) {
+      this.suspendedUntil = timed.now + Number(minutes) * MINUTE_MS;
+      timed.onChange('a suspension ends', this.suspendedUntil);
+    }
     // 1 is a move that was tried, and failed.
     if ((result.code ?? 0) > 1 && !line.startsWith('proxwarden status'))
       this.refusedAfterMinutes = Math.max(this.refusedAfterMinutes, (timed.now - now) / MINUTE_MS);

@@ -7,6 +7,7 @@ import { Meter } from './meter.ts';
 import { Outcome } from './outcome.ts';
 import { Owner } from './owner.ts';
 import { Reader } from './reader.ts';
+import { Recorder } from './recorder.ts';
 import { URGENT } from './steps.ts';
 import { copyMinutes, type Story } from './story.ts';
 import { disturb } from './troubles.ts';
@@ -15,6 +16,7 @@ const QUARTER_MS = 15 * MINUTE_MS;
 
 export class Player {
   readonly timed: TimedHome;
+  readonly recorder: Recorder;
   hasFired = false;
   readonly #story: Story;
   readonly #owner: Owner;
@@ -25,6 +27,7 @@ export class Player {
   constructor(story: Story) {
     this.#story = story;
     this.timed = new TimedHome(story);
+    this.recorder = new Recorder(this.timed);
     this.#owner = new Owner(this.timed, 30 + 3 * copyMinutes(story.gigabytes));
     this.#meter = new Meter(this.timed);
     this.#reader = new Reader(this.timed, this.#owner, this.#meter);
@@ -102,6 +105,7 @@ export class Player {
     const { failure, trouble, intervention, reaction, deadline, gigabytes } = this.#story;
     const [start, source] = [timed.now, this.#meter.place.node];
     owner.forgetAlerts();
+    timed.onChange('an outage begins');
     await this.#fail(source);
     const acts: [number, () => Promise<unknown>][] = [];
     if (failure === 'node off') acts.push([reaction, () => owner.followAlert(2)]);
@@ -115,10 +119,10 @@ export class Player {
     acts.push([deadline + 4, () => this.#recover(repair)]);
     for (const [minutes, act] of acts.toSorted(([a], [b]) => a - b)) {
       await timed.until(start + minutes * MINUTE_MS);
-      if (!timed.isUp) await act();
+      if (!timed.areAllUp) await act();
     }
     repair();
-    if (timed.isUp) return;
+    if (timed.areAllUp) return;
     this.#unrecovered += 1;
     this.#reader.fault('stays down after an outage');
   }
@@ -152,6 +156,7 @@ export class Player {
     if (does !== 'a restart') return void (await this.#owner.type(does));
     const { stage, running: copy } = this.timed;
     if (copy === undefined) return;
+    this.timed.onChange('the owner acts');
     const lab = stage.labs.of(copy.node);
     await stage
       .run(lab.stopByHand(copy.vmid).then(() => lab.startByHand(copy.vmid)))
@@ -171,19 +176,19 @@ export class Player {
       commands,
       refusedAfterMinutes,
       unrecovered: this.#unrecovered,
-      copies: labs.containers().length - 1,
+      copies: labs.containers().length - this.#story.guests,
       archives: new Set(labs.all.flatMap(({ storages }) => storages.archives)).size,
       urgentAlerts: ntfy.received.filter(({ priority }) => priority === URGENT).length,
     };
     owner.forgetAlerts();
     await (this.#story.ending === 'failback' ? this.#failBack() : this.#lastFailure());
-    if (!timed.isUp) this.#reader.fault(`stays down after the last ${this.#story.ending}`);
+    if (!timed.areAllUp) this.#reader.fault(`stays down after the last ${this.#story.ending}`);
     meter.read();
     const crashes = log.text().match(/is a bug|internal error/gi)?.length ?? 0;
     return {
       ...before,
       violations: labs.all.flatMap((lab) => [...lab.violations, ...lab.storages.harmed]).length + crashes,
-      lastUnrecovered: timed.isUp ? 0 : 1,
+      lastUnrecovered: timed.areAllUp ? 0 : 1,
       lastCommands: owner.commands - commands,
       lastLostMinutes: timed.isUp ? meter.lostMinutes - lostMinutes : 0,
     };
@@ -191,7 +196,12 @@ export class Player {
 
   async #lastFailure(): Promise<void> {
     const [{ timed }, owner] = [this, this.#owner];
-    await timed.home.step(`kill ${this.#meter.place.node}`);
+    timed.onChange('an outage begins');
+    // `web` may have left its neighbors, and a node with several guests is what their stories are for.
+    const neighbor = timed.home.names[1];
+    const node =
+      (neighbor === undefined ? undefined : timed.home.silence.serving(neighbor)) ?? this.#meter.place;
+    await timed.home.step(`kill ${node.node}`);
     await timed.until(timed.now + 5 * MINUTE_MS);
     await owner.wait(1);
     await owner.recover();
@@ -201,6 +211,7 @@ export class Player {
     const [{ timed }, owner] = [this, this.#owner];
     const { inbox } = timed.home;
     const read = inbox.length;
+    timed.onChange('the failback begins');
     const said = [await owner.insist('proxwarden failback web --original-vmid')];
     await timed.until(timed.now + 10 * MINUTE_MS);
     while (timed.isBusy) await timed.tick();

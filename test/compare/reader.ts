@@ -6,6 +6,7 @@ import type { TimedHome } from './home.ts';
 import type { Meter } from './meter.ts';
 import type { Owner } from './owner.ts';
 import { asksToAct, commandsOf, isEmptyStep, stepsOf } from './steps.ts';
+import { concerns } from './transcript.ts';
 
 /** How long a notification that asks for nothing holds. */
 const HOLD_MS = 20 * MINUTE_MS;
@@ -23,14 +24,15 @@ export class Reader {
   readonly #owner: Owner;
   readonly #meter: Meter;
   #read = 0;
-  #upAt: number;
+  /** By guest: when it last served. */
+  readonly #upAt = new Map<string, number>();
   #copiedAt = 0;
   /** By node: since when it has been without power. */
   readonly #offSince = new Map<string, number>();
 
   constructor(timed: TimedHome, owner: Owner, meter: Meter) {
     [this.#timed, this.#owner, this.#meter] = [timed, owner, meter];
-    this.#upAt = timed.now;
+    for (const guest of timed.home.names) this.#upAt.set(guest, timed.now);
     timed.onTick = () => this.#look();
   }
 
@@ -43,25 +45,26 @@ export class Reader {
   }
 
   #look(): void {
-    const { now, home, isUp, isCopying } = this.#timed;
+    const { now, home, down, isCopying } = this.#timed;
     for (const node of home.nodes)
       if (home.isOn(node)) this.#offSince.delete(node);
       else if (!this.#offSince.has(node)) this.#offSince.set(node, now);
     for (const message of home.inbox.slice(this.#read)) this.#judge(message);
     this.#read = home.inbox.length;
     if (isCopying) this.#copiedAt = now;
-    if (isUp || this.isExcused) this.#upAt = now;
-    else this.#judgeSilence();
+    for (const [guest, upAt] of this.#upAt)
+      if (!down.includes(guest) || this.isExcused) this.#upAt.set(guest, now);
+      else this.#judgeSilence(guest, upAt);
   }
 
-  #judgeSilence(): void {
+  #judgeSilence(guest: string, upAt: number): void {
     const { now, home, noRunsUntil } = this.#timed;
     const { obeyedAt, suspendedUntil } = this.#owner;
-    const last = home.inbox.findLast(({ at }) => at >= this.#upAt);
+    const last = home.inbox.findLast((message) => message.at >= upAt && concerns(message, guest, home.names));
     if (last !== undefined && asksToAct(last.sent) && last.at >= obeyedAt) return;
-    const from = Math.max(this.#upAt, last?.at ?? 0, obeyedAt, suspendedUntil, noRunsUntil);
+    const from = Math.max(upAt, last?.at ?? 0, obeyedAt, suspendedUntil, noRunsUntil);
     if (now > Math.max(from + HOLD_MS, namedTime(last), this.#copiedAt + AFTER_TASK_MS) + SLACK_MS)
-      this.fault('silent', `web is still down after "${last?.title ?? 'no notification'}"`);
+      this.fault('silent', `${guest} is still down after "${last?.title ?? 'no notification'}"`);
   }
 
   #judge(message: Received): void {
@@ -79,7 +82,8 @@ export class Reader {
       /^(proxwarden failover|pvecm) /.test(line);
     if (commandsOf(sent, steps).length === 0 && commandsOf(sent, [details]).some(isRecovery))
       this.fault('a command stands only in the details', title);
-    this.#judgeLoss(message);
+    // The meter follows only `web`.
+    if (!home.names.slice(1).some((name) => title.includes(name))) this.#judgeLoss(message);
   }
 
   /** The real loss lasts from the restored backup until an earlier copy last ran. */

@@ -4,14 +4,22 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+} from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { build, type Plugin } from 'esbuild';
 import { V8_FLAGS } from '../../scripts/dev/v8-flags.ts';
 import { YARGS_REPLACEMENTS } from '../../scripts/dev/yargs/replacements.mjs';
 import { extractSources } from '../support/harness/previous-release.ts';
-import { SEED } from '../support/switches.ts';
+import { STALE } from '../support/switches.ts';
 import { Result } from './outcome.ts';
 
 export const CACHE = '.build/compare';
@@ -30,7 +38,9 @@ function commandsFrom(dir: string): Plugin {
 export class Side {
   /** By seed. */
   readonly results = new Map<number, Result>();
-  readonly #worker: string;
+  /** Some results are from before the lab or the harness changed. */
+  isStale = false;
+  readonly #worker: readonly string[];
   readonly #cache: string;
 
   /** `commit`: its full hash; null: the working tree. `work`: a temporary directory inside the clone. */
@@ -58,14 +68,32 @@ export class Side {
     for (const file of ['package-lock.json', ...Object.keys(metafile.inputs).filter((f) => matters.test(f))])
       hash.update(readFileSync(file));
     mkdirSync(CACHE, { recursive: true });
-    return new Side(outfile, join(CACHE, `${hash.digest('hex').slice(0, 16)}.jsonl`));
+    const cache = join(CACHE, `${commit?.slice(0, 9) ?? 'tree'}-${hash.digest('hex').slice(0, 16)}.jsonl`);
+    const localNode = join(commit === null ? '.' : dir, 'lib/model/cluster/local-node.ts');
+    const asksAtBoot = existsSync(localNode) && readFileSync(localNode, 'utf8').includes('answerHold');
+    const side = new Side([outfile, asksAtBoot ? 'current-hold' : 'older-hold'], cache);
+    if (STALE && commit !== null) side.#loadStale(commit);
+    side.#load(cache);
+    return side;
   }
 
-  private constructor(worker: string, cache: string) {
+  private constructor(worker: readonly string[], cache: string) {
     this.#worker = worker;
     this.#cache = cache;
-    // The cache has no timelines.
-    if (SEED !== undefined || !existsSync(cache)) return;
+  }
+
+  /** The newest result of a seed counts. */
+  #loadStale(commit: string): void {
+    const files = readdirSync(CACHE)
+      .filter((name) => name.startsWith(`${commit.slice(0, 9)}-`))
+      .map((name) => join(CACHE, name))
+      .filter((file) => file !== this.#cache);
+    for (const file of files.toSorted((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs)) this.#load(file);
+    this.isStale = files.length > 0;
+  }
+
+  #load(cache: string): void {
+    if (!existsSync(cache)) return;
     // An interrupted run may have left half a line.
     for (const line of readFileSync(cache, 'utf8').split('\n'))
       if (/^\{"seed.*(true|false)\}$/.test(line)) this.#add(line);
@@ -82,14 +110,14 @@ export class Side {
 
   /** Plays those seeds in one process. `beyond`: the file in which it records connections beyond loopback. */
   async play(seeds: readonly number[], beyond: string, onResult: () => void): Promise<void> {
-    const worker = spawn(process.execPath, [...V8_FLAGS, this.#worker, ...seeds.map(String)], {
+    const worker = spawn(process.execPath, [...V8_FLAGS, ...this.#worker, ...seeds.map(String)], {
       stdio: ['ignore', 'pipe', 'inherit'],
       env: { ...process.env, TZ: 'UTC', PROXWARDEN_BEYOND: beyond },
     });
     const closed = once(worker, 'close');
     for await (const line of createInterface({ input: worker.stdout })) {
       this.#add(line);
-      if (SEED === undefined) appendFileSync(this.#cache, `\n${line}`);
+      appendFileSync(this.#cache, `\n${line}\n`);
       onResult();
     }
     await closed;
@@ -97,7 +125,8 @@ export class Side {
     const [seed, ...rest] = seeds.filter((each) => !this.results.has(each));
     if (seed === undefined) return;
     const outcome = `its process ended with ${worker.exitCode}`;
-    this.results.set(seed, { seed, outcome, faults: [], hasFired: false });
+    const transcript = { guests: [], messages: [], changes: [] };
+    this.results.set(seed, { seed, outcome, faults: [], transcript, timeline: '', hasFired: false });
     if (rest.length > 0) await this.play(rest, beyond, onResult);
   }
 }

@@ -82,7 +82,11 @@ const INTERVENTIONS = [
 
 const BUTTONS = ['Shutdown', 'Shutdown', 'Pause', 'an ignored Shutdown'] as const;
 
+/** From this seed on, `web` shares its node with two small guests. The earlier seeds keep their stories. */
+export const FIRST_WITH_THREE_GUESTS = 2001;
+
 export interface Story {
+  readonly guests: 1 | 3;
   readonly setup: (typeof SETUPS)[number] | (typeof RARER_SETUPS)[number]['setup'];
   readonly nodes: number;
   readonly isVm: boolean;
@@ -172,6 +176,7 @@ export function storyOf(seed: number): Story {
   const deadline = Math.ceil(50 + 4 * copy);
   const period = 60 * (Math.ceil((deadline + 40 + 5 * copy) / 60) + draw.spareHours);
   return {
+    guests: seed < FIRST_WITH_THREE_GUESTS ? 1 : 3,
     setup,
     isVm,
     gigabytes,
@@ -236,6 +241,7 @@ export function describeStory(story: Story): string {
   const lasts = failure === 'node off' || failure === 'down on any node' ? ` for ${endsAfter} min` : '';
   return [
     `${setup}, ${nodes} nodes, a ${isVm ? 'VM' : 'container'} of ${gigabytes} GB, space for ${room}`,
+    ...(story.guests === 1 ? [] : ['two small containers beside it']),
     ...(story.stopSeconds === 0 ? [] : [`it needs ${story.stopSeconds} s to shut down`]),
     ...(story.button === null ? [] : [`first ${story.button}`]),
     `${outages} × ${failure}${lasts}`,

@@ -36,6 +36,7 @@ export function disturb(timed: TimedHome, disturbance: Disturbance): () => void 
   const [target] = targetsOf(timed, source);
   timed.stage.later(from * MINUTE_MS, async () => {
     if (!timed.isUp) fire();
+    timed.onChange('a trouble ends', timed.now + minutes * MINUTE_MS);
     if (kind === 'runs die') {
       timed.stage.note('then', `all runs die, and none starts for ${minutes} min`);
       timed.noRunsUntil = timed.now + minutes * MINUTE_MS;
@@ -61,6 +62,7 @@ function failTasks(
   const { kind, from, minutes, isLate, where } = trouble;
   const begin = timed.now + from * MINUTE_MS;
   let end = trouble.needsRepair === true ? Infinity : begin + minutes * MINUTE_MS;
+  if (end !== Infinity) timed.onChange('a trouble ends', end);
   const others = targetsOf(timed, source);
   const nodes = { source: [source], next: others.slice(0, 1), others, all: timed.home.nodes }[where];
   const lastsMs = kind === 'backup' || kind === 'restore' ? copyMinutes(gigabytes) * MINUTE_MS : 1_000;
@@ -74,6 +76,7 @@ function failTasks(
   return () => {
     if (end !== Infinity) return;
     end = timed.now;
+    timed.onChange('a trouble ends');
     timed.stage.note('then', `the owner repairs the cause of the failed ${kind}s`);
   };
 }

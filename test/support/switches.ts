@@ -8,6 +8,7 @@ export const SEED_PATH = text('SEED_PATH');
 export const RUNS = text('RUNS');
 export const ONLY = text('ONLY');
 export const PART = text('PART');
+export const STALE = isOn('STALE');
 export const SOAK = isOn('SOAK');
 export const SHOW = isOn('SHOW');
 export const SHOW_LOG = SHOW && text('SHOW') !== 'messages';
