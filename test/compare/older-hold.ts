@@ -6,7 +6,7 @@ import type { Stage } from '../support/harness/stage.ts';
 export function useOlderHold({ labs }: Stage): void {
   for (const lab of labs.all) {
     const localNode = lab.localNode.bind(lab);
-    lab.localNode = (node) => ({ ...localNode(node), ...{ hasCurrentHold: () => true } });
+    lab.localNode = (node) => Object.assign(localNode(node), { hasCurrentHold: () => true });
     const nodes = lab.nodeStatus().map(({ name }) => name);
     lab.onChange(() => nodes.forEach((node) => localNode(node).answerHold('', 'all')));
   }
