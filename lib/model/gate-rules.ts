@@ -43,7 +43,7 @@ const RULES = {
   inventory: { hasOwnAlert: true, isIndependent: true, helpsInAdvance: true },
 
   // Automatic actions only.
-  /** Automatic failover is on, and no operator has declined it. */
+  /** Automatic failover is on, and no operator has declined it. For a start or restart, `autoRestart` is enough. */
   auto: { allowsManualFailover: true, allowsStartAtOnce: true },
   /** The guest is not in the error state. */
   error: {

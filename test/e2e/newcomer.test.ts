@@ -42,6 +42,7 @@ for (const pve of [8, 9] as const)
       [/Add smart plugs now\? \[no\] /, ''],
       [/A first backup is needed for[^]*Fix this now\? \[yes\] /, ''],
       [/Show the command that installs the boot hold\? \[yes\] /, 'no'],
+      [/Restart failed guests in place[^]*\[no\] /, ''],
     ];
     assert.ok(answers.length <= QUESTIONS_MOST);
     const words = ['init', ...folders, '--token-file', at('token')];
@@ -56,7 +57,7 @@ for (const pve of [8, 9] as const)
     );
     const { clusters, guests } = loadInventory(at('new'), { env: {} });
     assert.deepEqual(Object.keys(clusters), ['home']);
-    assert.ok(Object.values(guests).every(({ failover }) => !failover.auto));
+    assert.ok(Object.values(guests).every(({ failover }) => !failover.auto && !failover.autoRestart));
 
     const token = readFileSync(at('token'), 'utf8').trim();
     keepSecret(token.split('=')[1] ?? '');

@@ -39,6 +39,7 @@ test('init completes in the lab without writing to the default locations of a re
       [/Add smart plugs now\? \[no\] /, ''],
       [/A test restore of \w+[^]*Run the test restore now\? /, ''],
       [/Show the command that installs the boot hold\? \[yes\] /, 'no'],
+      [/Restart failed guests in place[^]*\[no\] /, ''],
     ],
     { cwd, columns: 80, within: `env PROXWARDEN_INVENTORY='${inventory}'` },
   );

@@ -76,6 +76,7 @@ async function initAsRoot(t: TestContext, { isServiceBroken }: { readonly isServ
       [/Add smart plugs now\? \[no\] /, ''],
       [/Run the test restore now\? \[yes\] /, ''],
       [/Show the command that installs the boot hold\? \[yes\] /, 'no'],
+      [/Restart failed guests in place[^]*\[no\] /, ''],
       [/Install the service\? \[yes\] /, ''],
     ],
     {

@@ -39,6 +39,7 @@ export async function initCluster(sh: Shell): Promise<void> {
       [/Add smart plugs now\?/, '\r'],
       [/Run the test restore now\?/, '\r'],
       [/installs the boot hold\?/, 'no\r'],
+      [/Restart failed guests in place/, '\r'],
       [/Install the service\?/, '\r'],
     ],
   });

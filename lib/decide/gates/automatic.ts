@@ -2,6 +2,7 @@
 
 import type { Gate } from '../../model/decision.ts';
 import { ruleOf } from '../../model/gate-rules.ts';
+import { mayOnlyRestart } from '../../model/inventory/consent.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { advice } from '../../model/remedy.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
@@ -67,6 +68,12 @@ export function automaticGates(input: GuestCase): Gate[] {
     limitGate(input, failedNodeOf(input), input.guest.name),
     nodesGate(input),
   ].map((gate) => (!gate.ok && ruleOf(gate).isErrorState === true ? withNodeCommand(input, gate) : gate));
+}
+
+/** The gates for a start or restart in place, which needs no consent to moves. Never decide on a move with them. */
+export function inPlaceGates({ guest }: GuestCase, gates: readonly Gate[]): readonly Gate[] {
+  if (!mayOnlyRestart(guest.failover)) return gates;
+  return gates.map((gate) => (gate.gate === 'auto' ? pass('auto', 'automatic restart is on') : gate));
 }
 
 /** An `ack` alone brings no guest of a failed node back, and that node's command needs no `ack`. */

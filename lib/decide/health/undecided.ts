@@ -1,5 +1,6 @@
 /** Finds the failing guests for which only further polls can start a recovery or raise an alert. Pure. */
 
+import { mayRestart } from '../../model/inventory/consent.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { isInMaintenance } from '../../model/state/maintenance.ts';
 import type { State } from '../../model/state/state.ts';
@@ -18,7 +19,7 @@ export function undecidedGuests(
       if (busy.includes(name) || isInMaintenance(state, name)) return false;
       // Another guest's trouble must not keep this one from its alert.
       if (!record.down) return true;
-      const mayRecover = mode === 'protect' && failover.auto && record.streak?.unproven !== true;
+      const mayRecover = mode === 'protect' && mayRestart(failover) && record.streak?.unproven !== true;
       return mayRecover && !isBlocked && busy.length === 0;
     })
     .map(({ name }) => name);

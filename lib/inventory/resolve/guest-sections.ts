@@ -81,6 +81,7 @@ export function resolveFailover(entry: GuestEntry, shared: GuestResolveContext):
   const vmDevices = (runWithout ?? []).filter((key) => /^(usb|hostpci)\d/.test(key));
   return {
     auto: get((s) => s.failover?.auto) ?? false,
+    autoRestart: get((s) => s.failover?.autoRestart) ?? false,
     identity: get((s) => s.failover?.identity) ?? 'new-vmid',
     proof: get((s) => s.failover?.proof) ?? 'stopped',
     returnRisk: get((s) => s.failover?.returnRisk) ?? 'refused',

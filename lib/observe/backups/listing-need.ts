@@ -10,6 +10,7 @@ import type { Observation } from '../../model/cluster/observation.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import { vmidOfVolid } from '../../model/cluster/volid.ts';
 import type { Copy } from '../../model/decision.ts';
+import { mayRestart } from '../../model/inventory/consent.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { DeadlineError, withDeadline } from '../../util/clock.ts';
 import type { ObserveInput } from '../input.ts';
@@ -76,7 +77,7 @@ function hasBackupEnded({ verdict }: GuestState, current: Copy | null, observati
 function startsSoon(assessment: Assessment, observation: Observation, { state }: ObserveInput): boolean {
   const [{ guest, verdict, copies }, { at }] = [assessment, observation];
   const record = state.containers[guest.name];
-  if (verdict.kind === 'healthy' || !guest.failover.auto || record?.restartedAt !== null) return false;
+  if (verdict.kind === 'healthy' || !mayRestart(guest.failover) || record?.restartedAt !== null) return false;
   if (
     record.down ||
     record.stoppedByHand !== null ||
@@ -107,13 +108,15 @@ function needsBackups(
   if (!isOnOnlineNode(assessment, observation)) return true;
   if (outdatedCopy(observation, current) !== undefined) return true;
   if (guest.mode !== 'protect') return false;
+  const { failover } = guest;
+  const restartsNext = mayRestart(failover) && failover.restart > 0 && record.restartedAt === null;
   // No restart waits for this listing, and no move would repeat it.
-  if (!guest.failover.auto && hasBackupEnded(record, current, observation)) return true;
+  if (!failover.auto && !restartsNext && hasBackupEnded(record, current, observation)) return true;
   const now = runtime.clock.now();
-  const staysInPlace = !guest.failover.auto || (guest.failover.restart > 0 && record.restartedAt === null);
+  const staysInPlace = !failover.auto || restartsNext;
   // The advice to leave a sick node names the data loss.
   const mayBeNode =
-    (!guest.failover.auto && startError(detailOfCopy(observation, current)) !== null) ||
+    (!failover.auto && startError(detailOfCopy(observation, current)) !== null) ||
     detailOfCopy(observation, current)?.isHung === true ||
     sickNodeOf(guest.name, { state, now }, { maxAgeMs: Infinity }) !== null ||
     Object.values(state.containers).some(

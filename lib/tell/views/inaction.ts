@@ -1,6 +1,7 @@
 /** Explains to an operator why a failure has had no effect. Pure. */
 
 import { nextCountAt } from '../../decide/health/counts.ts';
+import { mayRestart } from '../../model/inventory/consent.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
@@ -34,9 +35,12 @@ export function autoOffLines({ inventory, state, rows }: Polled): string[] {
     const { down = false, streak } = state.containers[name] ?? {};
     const hasFailed =
       down && verdict === 'unhealthy' && streak?.kind !== 'silent' && streak?.unproven !== true;
-    return hasFailed && mode === 'protect' && inventory.guests[name]?.failover.auto === false ? name : [];
+    const guest = inventory.guests[name];
+    return hasFailed && mode === 'protect' && guest !== undefined && !mayRestart(guest.failover) ? name : [];
   });
   return names.length === 0
     ? []
-    : [`to restart or move ${listed(names)} automatically, set failover.auto: true in the inventory`];
+    : [
+        `to restart or move ${listed(names)} automatically, set failover.auto: true in the inventory; failover.autoRestart: true allows only the restart`,
+      ];
 }

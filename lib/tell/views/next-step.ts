@@ -8,6 +8,7 @@ import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
 import { startGraceLeftMs } from '../../decide/health/start-times.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
+import { mayRestart } from '../../model/inventory/consent.ts';
 import { provesOff } from '../../model/inventory/fence.ts';
 import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
@@ -43,13 +44,14 @@ function stepOf(
   { streak, restartedAt, current, undone }: GuestState,
   inventory: Inventory,
 ): Step {
-  if (mode !== 'protect' || !failover.auto || streak?.unproven === true || current === null) return 'alert';
+  if (mode !== 'protect' || !mayRestart(failover) || streak?.unproven === true || current === null)
+    return 'alert';
+  const move = failover.auto ? 'failover' : 'alert';
   if (streak?.kind === 'silent')
-    return requiredLevel(failover) <= 1 || fencesOf(inventory, current).some(provesOff)
-      ? 'failover'
-      : 'alert';
+    return requiredLevel(failover) <= 1 || fencesOf(inventory, current).some(provesOff) ? move : 'alert';
   if (undone?.repeats?.step === 'start' && undone.operation === current.operation) return 'start';
-  if (failover.restart < 1 || restartedAt !== null) return 'failover';
+  if (!failover.auto && streak?.kind === 'stopped' && restartedAt === null) return 'start';
+  if (failover.restart < 1 || restartedAt !== null) return move;
   return streak?.kind === 'stopped' ? 'start' : 'restart';
 }
 

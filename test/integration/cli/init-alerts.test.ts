@@ -57,6 +57,18 @@ test('the default target counts only once it is tested, and until then init asks
   assert.doesNotMatch(await run('status'), /alert/);
 });
 
+for (const [answer, autoRestart] of [
+  ['yes', true],
+  ['', false],
+] as const)
+  test(`the answer "${answer}" to the offer of restarts sets autoRestart: ${autoRestart}`, async (t) => {
+    const { run, init, inventory } = owner(t, {});
+    const replies: [RegExp, string][] = answer === '' ? [] : [[/Restart failed guests/, answer]];
+    assert.match(await run(init, ...replies), /Restart failed guests in place/);
+    const { web } = inventory().guests;
+    assert.deepEqual([web?.failover.autoRestart, web?.failover.auto], [autoRestart, false]);
+  });
+
 test("a CA in /etc/pve is copied to where the service's user can read it", async (t) => {
   const { stage, run, init, inventory } = owner(t, {});
   const [ca, { cert }] = ['/etc/pve/pve-root-ca.pem', await identity({ isCa: true })];

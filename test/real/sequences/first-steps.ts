@@ -19,7 +19,7 @@ export const firstSteps = new Sequence('first-steps', { access: ['token'] }, asy
       exit: process.geteuid?.() === 0 ? 0 : 1,
       answers: [
         // Nothing may be installed on this machine. For the same reason, no pattern matches every question.
-        [/Install the|Show the command|Add smart plugs/, 'no'],
+        [/Install the|Show the command|Add smart plugs|Restart failed guests/, 'no'],
         [/Where should alerts go/, 'none'],
         [/Address of one node/, site.nodes[0]?.address ?? ''],
         [/Does the fingerprint match/, 'yes'],

@@ -157,7 +157,7 @@ function runInit(t: Context, { devicesUrl, initFlags }: Machines): Promise<Resul
       [/Where should alerts go/, 'webhook'],
       [/URL of the webhook/, `${devicesUrl}/notify`],
       [/Install the service/, t.isReal ? '' : 'no'],
-      [/Check again|five-minute job/, 'no'],
+      [/Check again|five-minute job|Restart failed guests/, 'no'],
       [/Apply these|Create the job|smart plugs|protect the other|keep onboot|Fix this now/, ''],
     ],
   });

@@ -48,6 +48,7 @@ export const phone = new Sequence(
         [/Where should alerts go/, 'ntfy'],
         [/URL of the topic/, `${ntfyUrl}/${NTFY_TOPIC}`],
         [/Which guests may run twice/, ''],
+        [/Restart failed guests/, 'no'],
         [/Install the service/, t.isReal ? 'yes' : 'no'],
         [/Install the|Show the command|Add smart plugs|Create the|Fix this now|Run the test restore/, 'no'],
       ]);

@@ -63,6 +63,7 @@ export function containerOf(patch: ContainerPatch = {}): ProtectedGuest {
     },
     failover: {
       auto: true,
+      autoRestart: false,
       identity: 'new-vmid',
       proof: 'stopped',
       returnRisk: 'refused',

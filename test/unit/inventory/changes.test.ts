@@ -47,6 +47,15 @@ test('another checkout, comments and key order do not count as changes', (t) => 
   assert.equal(changesSummary(other), 'no protection changes');
 });
 
+test('restarts without moves rank between manual and automatic protection', (t) => {
+  const [fewer] = changes(t, (yaml) => yaml.replace('auto: true', 'autoRestart: true'));
+  assert.deepEqual(brief(fewer === undefined ? [] : [fewer]), [
+    'loses | dns | was protected automatically, and will be restarted automatically and moved manually | failover.auto: true → false | failover.autoRestart: false → true',
+  ]);
+  const implied = changes(t, (yaml) => yaml.replace('auto: true', 'auto: true, autoRestart: true'));
+  assert.deepEqual(new Set(implied.map(({ kind }) => kind)), new Set(['changes']));
+});
+
 test('lists guests that lose protection first, with every changed setting', (t) => {
   const list = changes(t, (yaml) =>
     yaml

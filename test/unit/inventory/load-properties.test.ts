@@ -248,6 +248,7 @@ const resolved: fc.Arbitrary<ProtectedGuest> = fc.record({
   }),
   failover: fc.record({
     auto: fc.boolean(),
+    autoRestart: fc.boolean(),
     identity: fc.constant('new-vmid'),
     proof: fc.constantFrom('fenced', 'stopped', 'offline-accepted'),
     returnRisk: fc.constantFrom('refused', 'accepted'),

@@ -7,6 +7,7 @@ import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import { fencesIn, nodeKey } from '../../../model/cluster/node-key.ts';
 import { drillHistoryText } from '../../../model/copies/drill-text.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
+import { mayOnlyRestart } from '../../../model/inventory/consent.ts';
 import { fenceName } from '../../../model/inventory/fence.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { formatDuration, formatSize, formatSpan } from '../../../util/units.ts';
@@ -276,6 +277,7 @@ function guestSummary(
   const drilled = facts.drilled?.[guest.name];
   return [
     where,
+    ...(mayOnlyRestart(guest.failover) ? ['automatic restart'] : []),
     guest.failover.auto ? 'automatic failover' : 'manual failover',
     places.length === 0 ? 'no target node' : `can move to ${places.join(' or ')}`,
     backup === null ? lack : `backup ${formatSpan(facts.at - backup.at)} old`,

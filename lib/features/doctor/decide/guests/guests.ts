@@ -165,7 +165,7 @@ function checkCondition(
       finding(
         'auto-off',
         about,
-        'automatic failover is off (failover.auto: false), so ProxWarden only alerts',
+        `automatic failover is off (failover.auto: false), so ProxWarden only ${guest.failover.autoRestart ? 'restarts the guest in place (failover.autoRestart), and ' : ''}alerts`,
         'fix any failures and warnings, then run `proxwarden drill --all` and `proxwarden init --auto`, or set failover.auto: true',
       ),
     );

@@ -37,6 +37,8 @@ export interface AuditedGuest {
   /** The settings that the copy would run without; absent: none. */
   readonly lacks?: readonly string[];
   readonly standby?: Consequence['standby'];
+  /** If the guest fails while its node is online, it is restarted automatically, but not moved. */
+  readonly autoRestart?: true;
   /** Why the guest does not recover automatically; null: it does. */
   readonly why: string | null;
   readonly commands: readonly string[];
@@ -82,6 +84,11 @@ export function auditOf({ observation, consequences, findings, only, now }: Audi
   const vms = new Set(
     consequences.flatMap(({ container, decision }) => (decision.current?.type === 'qemu' ? [container] : [])),
   );
+  const restarted = new Set(
+    consequences.flatMap(({ container, restarts, decision }) =>
+      restarts && decision.gates.some(({ gate, ok }) => gate === 'auto' && !ok) ? container : [],
+    ),
+  );
   const nodes = Object.values(observation.clusters).flatMap((view) =>
     view.nodes.flatMap(({ name, online }): NodeAudit[] => {
       const all = found.get(nodeKey({ cluster: view.cluster, node: name })) ?? [];
@@ -113,6 +120,7 @@ export function auditOf({ observation, consequences, findings, only, now }: Audi
             .map((consequence) => ({
               ...audited(consequence, now),
               ...(vms.has(consequence.container) ? { type: 'qemu' as const } : {}),
+              ...(restarted.has(consequence.container) ? { autoRestart: true as const } : {}),
             }))
             .toSorted(worstFirst),
           off: nodeFailures.flatMap(({ container, decision: { verdict } }) =>

@@ -3,7 +3,7 @@
 import { code, list, escapeMarkdown, table as markdownTable } from '../../../../tell/formats/markdown.ts';
 import { table } from '../../../../tell/formats/tables.ts';
 import { wrapText, wrapHanging } from '../../../../tell/formats/wrap.ts';
-import { capitalize } from '../../../../util/text.ts';
+import { capitalize, listed } from '../../../../util/text.ts';
 import { type Advice, type NodeAudit, type UnauditedGuest, lossTexts } from './model.ts';
 import {
   AUDIT_COLUMNS,
@@ -79,9 +79,20 @@ export function auditText(
 }
 
 function remarksOf(node: NodeAudit): string[] {
-  return [...lossTexts(node.containers), gapsText(node), ...standbyTexts(node), othersText(node)].filter(
-    (text) => text !== null,
-  );
+  return [
+    ...lossTexts(node.containers),
+    gapsText(node),
+    ...standbyTexts(node),
+    restartText(node),
+    othersText(node),
+  ].filter((text) => text !== null);
+}
+
+function restartText({ node, containers }: NodeAudit): string | null {
+  const names = containers.flatMap(({ container, autoRestart }) => (autoRestart === true ? container : []));
+  return names.length === 0
+    ? null
+    : `While ${node} is online, ProxWarden restarts ${listed(names)} after a failure, but moves nothing (failover.autoRestart).`;
 }
 
 /** The heading for a node: a hypothetical failure, or the current situation if the node is already down. */
