@@ -38,6 +38,8 @@ interface ClusterSetup {
   readonly standby?: string;
   /** How much faster than normal the lab runs. Default: 1. */
   readonly speed?: number;
+  /** The state directory. Default: beside the inventory. */
+  readonly state?: string;
 }
 
 export class Cluster {
@@ -47,9 +49,9 @@ export class Cluster {
   readonly service: number;
   readonly #state: string;
 
-  constructor(folder: string, ports: Cluster['ports'], service: number) {
+  constructor(folder: string, ports: Cluster['ports'], service: number, state = join(folder, 'state')) {
     this.inventory = join(folder, 'inventory');
-    this.#state = join(folder, 'state');
+    this.#state = state;
     this.ports = ports;
     this.service = service;
   }
@@ -129,7 +131,7 @@ export async function withCluster<T>(
       lab.once('exit', (code) => reject(new Error(`the lab exited with ${code ?? 'a signal'}`)));
       createInterface(lab.stdout).once('line', resolve);
     });
-    cluster = new Cluster(folder, Ports.parse(JSON.parse(ready)), port);
+    cluster = new Cluster(folder, Ports.parse(JSON.parse(ready)), port, setup.state);
     writeFileSync(join(inventory, 'token'), `${TOKEN_ID}=${tokenSecret()}\n`, { mode: 0o600 });
     writeFileSync(join(inventory, 'home.yaml'), inventoryOf(setup, cluster, hosts));
     return await work(cluster);

@@ -4,7 +4,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg, totalmem } from 'node:os';
 import manifest from '../../package.json' with { type: 'json' };
 import { batch, large } from './batch.ts';
+import { boot } from './boot.ts';
 import { copying } from './copying.ts';
+import { diskWrites } from './disk-writes.ts';
 import { failover } from './failover.ts';
 import { faults } from './faults.ts';
 import { frequent } from './frequent.ts';
@@ -19,11 +21,12 @@ import { sized } from './sized.ts';
 const PARTS: Readonly<Record<string, Readonly<Record<string, Bench>>>> = {
   Safety: { safety },
   'One guest': { outage: outages, 'nightly-standbys': nightlyStandby, failover },
+  'From power-on until a guest starts': { boot },
   'A whole node, 1 GiB per container': { batch, large },
   'Six containers with 120 GB': { sized },
   'Five-minute job, 1 GiB of data': { frequent },
   'Nodes that keep each other’s backups': { copying },
-  'The ProxWarden host': { daily, standbys },
+  'The ProxWarden host': { daily, 'disk-writes': diskWrites, standbys },
 };
 
 const PAGE = 'docs/dev/measurements.md';

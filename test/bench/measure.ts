@@ -11,7 +11,7 @@ export interface Measure {
   /** The highest value that meets the goal; null: the figure is only reported. */
   readonly goal: number | null;
   /** The unit of value and goal. */
-  readonly unit: '×' | '%' | 'ms' | 'MB' | 'GiB' | 'min' | 'tasks';
+  readonly unit: '×' | '%' | 'ms' | 'MB' | 'MiB' | 'GiB' | 'min' | 'tasks';
   /** Why the goal is out of reach, if it is known to be. Shown only if the goal is missed. */
   readonly excuse?: string | undefined;
   /** A higher value is a regression, and fails the run. Default: a quarter above the goal. */

@@ -1,0 +1,71 @@
+/** Measures what idle runs send to a block device, including the journal and metadata of its ext4. Needs root. */
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { systemClock } from '../../lib/util/clock.ts';
+import { DAY_MS, MINUTE_MS } from '../../lib/util/units.ts';
+import { withCluster } from './cluster.ts';
+import type { Bench } from './measure.ts';
+
+/** The README's crontab line. */
+const CRON_LINE = 'check-and-failover --for 55s --quiet';
+const MINUTES = 4;
+const GOAL_MIB = 200;
+const SECTOR_BYTES = 512;
+
+const run = (file: string, ...args: string[]): string =>
+  execFileSync(file, args, { encoding: 'utf8' }).trim();
+
+/** Runs `work` with a new file system. `written` returns the bytes that its device has received. */
+async function withExt4<T>(work: (dir: string, written: () => number) => Promise<T>): Promise<T> {
+  const folder = mkdtempSync(join(tmpdir(), 'proxwarden-ext4-'));
+  const [image, dir] = [join(folder, 'image'), join(folder, 'mount')];
+  try {
+    mkdirSync(dir);
+    // Blocks of a real disk's size, and no initialization in the background.
+    const options = ['-q', '-T', 'default', '-E', 'lazy_itable_init=0,lazy_journal_init=0'];
+    run('mkfs.ext4', ...options, image, '256M');
+    run('mount', '-o', 'loop', image, dir);
+    try {
+      const stat = `/sys/block/${basename(run('findmnt', '-no', 'SOURCE', dir))}/stat`;
+      return await work(dir, () => Number(readFileSync(stat, 'utf8').trim().split(/ +/)[6]) * SECTOR_BYTES);
+    } finally {
+      run('umount', dir);
+    }
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+export const diskWrites: Bench = async ({ quick }) => {
+  if (quick && process.geteuid?.() !== 0) return [];
+  const bytesPerMinute = await withExt4((dir, written) =>
+    withCluster({ guests: 20, check: 'http', state: join(dir, 'state') }, async (cluster) => {
+      const minutes = async (count: number): Promise<void> => {
+        for (let n = 0; n < count; n += 1)
+          await Promise.all([cluster.run(CRON_LINE), systemClock.sleep(MINUTE_MS)]);
+      };
+      // The first runs record the guests. No sync follows: each end of the period has the same unwritten pages.
+      await (quick ? cluster.run('check-and-failover') : minutes(2));
+      const before = written();
+      await (quick ? cluster.run('check-and-failover') : minutes(MINUTES));
+      const bytes = written() - before;
+      assert.ok(bytes > 0, 'the device has counted no write');
+      assert.match((await cluster.run('check-and-failover')).stdout, /^20 of 20 /);
+      return bytes / MINUTES;
+    }),
+  );
+  return [
+    {
+      what: '20 healthy containers: writes to an ext4 device per day',
+      ours: `${Math.round(bytesPerMinute / 1024)} KiB per minute`,
+      against: '',
+      value: (bytesPerMinute * DAY_MS) / MINUTE_MS / 2 ** 20,
+      goal: GOAL_MIB,
+      unit: 'MiB',
+    },
+  ];
+};
