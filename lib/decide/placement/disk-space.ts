@@ -77,7 +77,7 @@ function dataBytes(
   }
   if (!isPbsSnapshot(backup.volid)) return bytesFromArchive(storage, saved, backup, used);
   // A backup server lists a VM's nominal size, which says nothing about its data.
-  return isVm ? passedBytes : bytesFromServer(storage, saved, backup, used);
+  return isVm ? (used ?? passedBytes) : bytesFromServer(storage, saved, backup, used);
 }
 
 /** Whether all the data that `rootUsed` measures goes to that storage, and keeps its size there. */

@@ -37,10 +37,10 @@ interface NodeSizes {
   readonly known: UnpackedSizes | undefined;
 }
 
-/** The bytes on the node's storages for archives. */
+/** The bytes on the node's storages for backups. */
 function archiveBytes({ view, node }: NodeSizes): number {
   return view.storages
-    .filter((each) => each.node === node && each.type !== 'pbs' && each.content.includes('backup'))
+    .filter((each) => each.node === node && each.content.includes('backup'))
     .reduce((sum, { used }) => sum + (used ?? 0), 0);
 }
 
@@ -94,11 +94,11 @@ export async function readUnpackedSizes(
   }
 }
 
-/** The sizes of the backups that have both in their logs, by vmid. */
+/** By vmid. A backup server states no size after compression, which is then 0. */
 function unpackedSizesIn(results: readonly LastBackupResult[]): UnpackedSizes['guests'] {
   return Object.fromEntries(
     results.flatMap(({ vmid, bytes, unpacked }) =>
-      bytes === null || unpacked === undefined ? [] : [[vmid, { bytes: unpacked.bytes, packed: bytes }]],
+      unpacked === undefined ? [] : [[vmid, { bytes: unpacked.bytes, packed: bytes ?? 0 }]],
     ),
   );
 }
@@ -112,6 +112,9 @@ export function parseBackupResults(node: string, lines: readonly string[]): Last
     if (line.startsWith('INFO: Starting Backup of VM '))
       [ran, mode, bytes, file, written, zeros] = [true, '', null, undefined, undefined, 0];
     file = /^INFO: creating vzdump archive '.*\/([^/]+)'/.exec(line)?.[1] ?? file;
+    file = /^INFO: creating Proxmox Backup Server archive '(vm\/.*)'/.exec(line)?.[1] ?? file;
+    // Such a backup transfers only what has changed.
+    if (line.startsWith('INFO: using fast incremental mode')) file = undefined;
     written = sizeIn(line, /^INFO: (?:Total bytes written:|transferred) ([\d.]+) (\w*B)?/) ?? written;
     zeros = sizeIn(line, /^INFO: backup is sparse: ([\d.]+) (\w*B)/) ?? zeros;
     const status = /^INFO: status = (\w+)/.exec(line)?.[1];
