@@ -18,16 +18,20 @@ import type { ReconcileFinding } from './finding.ts';
 /** For this long, deletion is left to the host that restored the copy. It will do so unless it has lost its state. */
 const OTHER_HOST_GRACE_MS = DAY_MS;
 
-/** Null if the copy may still be needed, its node is not responding, or another ProxWarden host must delete it. */
+/**
+ * Null if the copy may still be needed, its node is not responding, or another ProxWarden host must delete it.
+ * `otherwise`: a reason to delete it although it could be reused.
+ */
 export function reusableCopyFinding(
   { operations, runtime }: Pick<ActContext, 'operations' | 'runtime'>,
   assessment: Assessment,
   kept: Copy,
   observation: Observation,
+  otherwise: string | null = null,
 ): ReconcileFinding | null {
   const { guest } = assessment;
   const { operation } = kept;
-  const why = whyNoLongerReusable(kept, { ...assessment, observation });
+  const why = whyNoLongerReusable(kept, { ...assessment, observation }) ?? otherwise;
   if (why === null || operation === null || !apiResponds(observation.clusters[kept.cluster], kept.node))
     return null;
   const isKnown = operations.list().operations.some(({ id }) => id === operation);

@@ -1,0 +1,85 @@
+/** The two instances of a mutual pair tell one story of an outage, and neither leaves a guest down for the other. */
+
+import assert from 'node:assert/strict';
+import { story, type Play } from '../../compare/directed.ts';
+import { disturb } from '../../compare/troubles.ts';
+import { arm } from '../../support/harness/armed.ts';
+
+const PAIR = { setup: 'mutual' } as const;
+
+function failStarts(play: Play, minutes: number): void {
+  const trouble = {
+    kind: 'start',
+    from: 0,
+    minutes,
+    isLate: false,
+    where: 'all',
+    isInEachOutage: false,
+  } as const;
+  disturb(play, { trouble, source: 'pve1', gigabytes: 2, fire: arm('each start fails') });
+}
+
+story('the instance that hands back a copy that never ran sends nothing', PAIR, async (play) => {
+  const received = play.listen();
+  failStarts(play, 10);
+  play.meter.crash();
+  await play.minutes(90, () => play.isUp);
+  await play.minutes(12);
+  const said = received().map(({ title, text }) => `${title}\n${text}`);
+  assert.deepEqual(
+    said.filter((text) => /Run proxwarden on pve2|has not noticed|has made a change/.test(text)),
+    [],
+  );
+  assert.equal(said.filter((text) => text.startsWith('Resolved: web')).length, 1);
+});
+
+story('a node that has just returned is not blamed for the outage before', PAIR, async (play) => {
+  await play.home.step('kill pve1');
+  await play.minutes(30);
+  const received = play.listen();
+  await play.home.step('revive pve1');
+  play.breakService('pve1');
+  await play.minutes(5);
+  assert.deepEqual(
+    received().filter(({ text }) => text.includes('has not noticed')),
+    [],
+  );
+});
+
+story(
+  'a copy that one instance has kept makes room for the move of the other',
+  { ...PAIR, gigabytes: 20, room: 1 },
+  async (play) => {
+    play.breakService('pve1');
+    await play.home.step('kill pve1');
+    await play.minutes(5);
+    play.later(2.5, 'revive pve1');
+    await play.run('failover web');
+    assert.deepEqual(play.copies, [10000101]);
+    await play.minutes(45, () => play.isUp);
+    assert.deepEqual([play.isUp, play.running?.node], [true, 'pve2']);
+  },
+);
+
+story(
+  'the step names the old copy that leaves no room for a VM from a backup server',
+  { ...PAIR, isVm: true, gigabytes: 10, room: 1 },
+  async (play) => {
+    play.breakService();
+    await play.minutes(60, () => play.copies.length > 0 && play.running?.vmid === 101 && !play.isBusy);
+    assert.deepEqual(play.copies, [10000101]);
+    play.fixService();
+    await play.minutes(70);
+    const received = play.listen();
+    play.owner.forgetAlerts();
+    await play.home.step('kill pve1');
+    await play.minutes(7);
+    await play.owner.recover();
+    assert.deepEqual([play.isUp, play.running?.node], [true, 'pve2']);
+    assert.deepEqual(
+      received().filter(({ text }) => text.includes('was stopped because')),
+      [],
+    );
+    assert.match(play.stage.log.text(), /pve2:# +qm destroy 10000101/);
+  },
+);
