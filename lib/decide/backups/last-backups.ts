@@ -33,12 +33,17 @@ export function changedLastBackups(
   );
 }
 
-/** The oldest of the guests' newest backups. `isUpTo`: some are newer, or may be by now. */
+/**
+ * The oldest of the guests' newest backups. `isUpTo`: some are newer, or may be by now. The failover of a node leaves out
+ * the guests that were stopped manually, so they count only if there is no other.
+ */
 export function lastBackupOf(
-  { lastBackups }: Known,
-  guests: readonly string[],
+  { lastBackups, containers }: Known,
+  all: readonly string[],
   now: number,
 ): { readonly backupAt?: number; readonly isUpTo?: boolean } {
+  const moved = all.filter((name) => containers[name]?.stoppedByHand == null);
+  const guests = moved.length > 0 ? moved : all;
   const known = guests.flatMap((name) => lastBackups?.[name] ?? []);
   if (known.length === 0 || known.length < guests.length) return {};
   const isUpTo = known.length > 1 || known.some(({ readAt }) => now - readAt > 2 * RENEW_MS);

@@ -35,6 +35,8 @@ export interface PollProblem {
   readonly urgent?: true;
   /** A node responds, but too slowly to report its quorum. */
   readonly isQuorumUnknown?: true;
+  /** The nodes on which no API responds, although at least one of them runs. */
+  readonly withoutApi?: string;
   /** The operator's first step. */
   readonly next?: string;
   /** The dangerous steps in `text` and `next`. */
@@ -126,6 +128,7 @@ function stalledApiProblem(known: VisibilityInput, view: ClusterView): PollProbl
     cluster: view.cluster,
     text: withClusterPrefix(view, `no API responds, although ProxWarden is running on ${nodes}`),
     next: `run \`systemctl restart pveproxy pvedaemon\` on ${nodes}`,
+    withoutApi: listed(view.nodes.map(({ name }) => name)),
     ...(isOutageExpected(known, view) ? {} : { urgent: true }),
   };
 }

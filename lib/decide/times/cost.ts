@@ -5,6 +5,7 @@ import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
+import { stepsAt } from '../../model/phase.ts';
 import type { Situation } from '../../model/situation.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
@@ -35,12 +36,16 @@ export function failoverCost(op: Operation): FailoverCost {
 }
 
 /** A guest keeps writing after its service has failed, so the loss lasts until it stopped. Null: no backup is known. */
-export function lostTimeMs({ data, steps, createdAt }: Operation): number | null {
+export function lostTimeMs(op: Operation): number | null {
+  const { data, steps, createdAt } = op;
   const { backupAt, ranUntil, detectedAt } = data;
   if (backupAt === null) return null;
   if (restoresOwnBackup(data)) return 0;
   const stop = steps.find(({ name, task }) => name === 'stop source' && task !== null);
-  return Math.max((stop?.endedAt ?? ranUntil ?? detectedAt ?? createdAt) - backupAt, 0);
+  // So does the copy of an attempt that ran, and was given up.
+  const givenUp = stepsAt(op, 'verify').at(-2);
+  const until = givenUp?.endedAt ?? stop?.endedAt ?? ranUntil ?? detectedAt ?? createdAt;
+  return Math.max(until - backupAt, 0);
 }
 
 /** The source's own backup may have been copied to a storage of the target. */

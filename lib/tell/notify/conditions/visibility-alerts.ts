@@ -97,7 +97,7 @@ export function visibilityAlerts(
       ? UNKNOWN_QUORUM_DELAY_MS
       : ALERT_DELAY_MS;
   const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
-  const about: KnownAbout = blind ? aboutVisibility(state, observation) : { kind: 'impaired' };
+  const about: KnownAbout = blind ? aboutVisibility(state, observation, problems) : { kind: 'impaired' };
   return texts.length === 0
     ? []
     : [
@@ -176,7 +176,10 @@ function aboutFailedNode(
 function aboutVisibility(
   { containers, inconclusive }: RunResult['state'],
   { clusters }: RunResult['observation'],
+  problems: RunResult['problems'],
 ): KnownAbout {
+  const name = problems.find(({ withoutApi }) => withoutApi !== undefined)?.withoutApi;
+  if (name !== undefined) return { kind: 'no-api', name };
   const views = Object.values(clusters);
   const unreachable = views.filter(({ via }) => via === null).map(({ cluster }) => cluster);
   // A stand-alone node that gives no response at all has failed, or is cut off, as long as another one responds.

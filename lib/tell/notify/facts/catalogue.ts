@@ -275,6 +275,9 @@ const CAUSES = {
       `${name} ${name.includes(' ') ? (state === 'past' ? 'were' : 'are') : is} unreachable`,
     todo: ({ name }) => `check the power and network cable of ${name}`,
   },
+  'no-api': {
+    title: ({ name, state }) => `no API ${state === 'past' ? 'responded' : 'responds'} on ${name}`,
+  },
   impaired: { title: () => 'ProxWarden may not be able to fail over' },
   'reset-with-qdevice': { title: ({ name }) => `${name} could start old copies of its guests` },
   certificate: { title: ({ name }) => `the certificate of ${name} has changed` },

@@ -1,0 +1,57 @@
+/** Invariants 15 and 18: a report names what has failed, what it has cost, and what is left. */
+
+import assert from 'node:assert/strict';
+import { story } from '../../compare/directed.ts';
+
+story(
+  "the title names the nodes if one has failed, and the other's API hangs",
+  { setup: 'init' },
+  async (play) => {
+    await play.home.step('kill pve1');
+    const received = play.listen();
+    await play.minutes(4);
+    await play.home.step('after /POST .nodes.pve2.lxc vmid=1000101/: in 2s: hang pve2');
+    await play.run('failover --node pve1');
+    const titles = received().map(({ title }) => title);
+    assert.ok(titles.includes('no API responds on pve1 and pve2'), titles.join());
+  },
+);
+
+story('the stated loss includes the time of an attempt that was given up', { nodes: 3 }, async (play) => {
+  const received = play.listen();
+  await play.home.step('kill pve1');
+  play.breakService('pve2');
+  await play.minutes(8);
+  await play.run('failover --node pve1');
+  await play.minutes(3);
+  assert.equal(play.running?.node, 'pve3');
+  assert.ok(received().some(({ text }) => text.includes('are missing')));
+  assert.deepEqual([...play.reader.faults], []);
+});
+
+story(
+  "a node's alert does not count the loss of a guest that was shut down",
+  { setup: 'init', guests: 3 },
+  async (play) => {
+    await play.home.step('the owner presses Shutdown on 102');
+    await play.run('backup web shop');
+    await play.minutes(65);
+    const received = play.listen();
+    await play.home.step('kill pve1');
+    await play.minutes(5);
+    assert.match(received()[0]?.text ?? '', /loses (at most )?the changes since 12:\d\d \(1 h/);
+  },
+);
+
+story('cleanup names a partial copy that only root can delete', {}, async (play) => {
+  await play.home.step('after /POST .nodes.pve2.lxc vmid=1000101/: in 2s: kill pve2');
+  play.later(12, 'revive pve2');
+  play.breakService('pve1');
+  await play.minutes(11);
+  play.fixService();
+  await play.minutes(20);
+  assert.deepEqual([play.running?.vmid, play.copies], [101, [1000101]]);
+  const { output } = await play.run('cleanup web --now');
+  assert.match(output, /CT 1000101 on pve2 .*is kept.*`pct unlock 1000101` and `pct destroy 1000101/);
+  assert.doesNotMatch(output, /nothing to clean up|no old copies/);
+});
