@@ -7,6 +7,7 @@ import { asksToAct, commandsOf, stepsOf, type Command } from './steps.ts';
 
 /** As in invariant 30. */
 const MAX_COMMANDS = 4;
+const START_MS = 30_000;
 
 type Result = Awaited<ReturnType<typeof atTerminal>>;
 
@@ -163,7 +164,15 @@ export class Owner {
       return { code: 1, output: String(error) };
     }
     timed.onChange('the owner acts');
-    [timed.typedAt, this.obeyedAt] = [timed.now, timed.now];
+    const { now } = timed;
+    timed.typedAt = now;
+    // The lab's start returns at once. A real one prints its failure, after which its step still applies.
+    if (!/^\w+ start /.test(line)) this.obeyedAt = now;
+    else
+      stage.later(START_MS, async () => {
+        if (stage.labs.running().some(({ vmid }) => vmid === guest?.vmid))
+          this.obeyedAt = Math.max(this.obeyedAt, now);
+      });
     return { code: 0, output: '' };
   }
 
