@@ -10,8 +10,9 @@ import { isQuorumLossPlanned } from '../../../decide/nodes/view-problems.ts';
 import { failOverIfFailed } from '../../../decide/remedies/lost-node.ts';
 import { continueManually } from '../../../decide/remedies/safeguards.ts';
 import { losslessRecovery } from '../../../decide/remedies/shared-disks.ts';
-import { nodeKey } from '../../../model/cluster/node-key.ts';
+import { isEndpointOfNode, nodeKey } from '../../../model/cluster/node-key.ts';
 import { lacksStatistics } from '../../../model/cluster/node-online.ts';
+import type { ClusterView } from '../../../model/cluster/observation.ts';
 import { kindOf } from '../../../model/conditions.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { haveSameName, ownMember, peerOf } from '../../../model/inventory/mutual.ts';
@@ -174,7 +175,7 @@ function aboutFailedNode(
  * the failover. Every guest is still monitored then, so the title names only what is missing.
  */
 function aboutVisibility(
-  { containers, inconclusive }: RunResult['state'],
+  { containers, inconclusive, clusters: known }: RunResult['state'],
   { clusters }: RunResult['observation'],
   problems: RunResult['problems'],
 ): KnownAbout {
@@ -189,6 +190,8 @@ function aboutVisibility(
   );
   if (areSilent && unreachable.length > 0 && unreachable.length < views.length)
     return { kind: 'unreachable', name: listed(unreachable) };
+  const failed = views.flatMap((view) => nodesThatCostQuorum(view, known[view.cluster]?.nodes ?? []));
+  if (failed.length > 1) return { kind: 'unreachable', name: listed(failed) };
   const hidesGuest = Object.values(containers).some(
     ({ current, verdict }) =>
       current !== null && unreachable.includes(current.cluster) && verdict?.kind !== 'unhealthy',
@@ -199,6 +202,16 @@ function aboutVisibility(
     kind: 'no-quorum',
     name: listed(views.filter(({ quorate }) => !quorate).map(({ cluster }) => cluster)),
   };
+}
+
+type Member = Parameters<typeof isEndpointOfNode>[0];
+
+/** The nodes that give no response at all, while another one responds without quorum. */
+function nodesThatCostQuorum({ quorate, endpoints }: ClusterView, nodes: readonly Member[]): string[] {
+  if (quorate || !endpoints.some(({ ok }) => ok)) return [];
+  const isSilent = (node: Member): boolean =>
+    endpoints.some(({ endpoint, silent }) => silent === true && isEndpointOfNode(node, endpoint));
+  return nodes.filter(isSilent).map(({ name }) => name);
 }
 
 /** Whether the failure of a stand-alone node has been reported with its guests. */
