@@ -76,6 +76,7 @@ export class Reader {
     if (title.startsWith('ProxWarden cannot monitor') && home.nodes.some((node) => home.isOn(node)))
       this.fault(isAnyOff ? 'the title does not name the failed node' : 'a false title', title);
     if (steps.length > 0 && steps.every(isEmptyStep)) this.fault('the step only refers to status', title);
+    if (steps.some((step) => /^warning:/i.test(step))) this.fault('the step is a warning', title);
     if (steps.length === 0 && INSTRUCTION.test(details.replaceAll('\n', '; ')))
       this.fault('"Nothing to do" above an instruction', title);
     const isRecovery = ({ line }: { readonly line: string }): boolean =>

@@ -42,7 +42,7 @@ export async function prepareNewerRestore(
         // The protection now lasts as long as that of a backup from before an outage.
         await keepInsteadOfDamaged(c, { cluster: target.cluster, volid }, op.data.weProtected);
         op.data.weProtected = false;
-        return warning(`the backups after ${volid} are damaged; ${verificationAdvice(search.bad)}`);
+        return warning(`the backups after ${volid} are damaged`, verificationAdvice(search.bad));
       },
     });
     return false;

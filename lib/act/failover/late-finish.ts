@@ -14,6 +14,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasBegun } from '../../model/phase.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { stepsOfWarnings } from '../../model/step-note.ts';
 import { LockedError } from '../../util/errors.ts';
 import { formatMoment } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -131,8 +132,8 @@ async function completeAfterPoll(
     { ...own, op: { ...failover, data: { ...failover.data, verifiedAt } } },
     {
       text,
-      followUp: [...warnings, ...repairs].join('; ') || undefined,
-      [INTERNAL]: { copy: label, notes: [] },
+      followUp: [...stepsOfWarnings(own.op.steps), ...repairs].join('; ') || undefined,
+      [INTERNAL]: { copy: label, notes: warnings },
     },
   );
   endManualOperation(own, 'done', text);

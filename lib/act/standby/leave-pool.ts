@@ -22,7 +22,8 @@ export async function leaveTestPool(context: OperationContext, copy: AttemptCopy
   const api = await quorateApi(context, cluster);
   const shell = inventory.clusters[cluster]?.shell ?? null;
   const left = `${guestLabel(copy)} was removed from the pool ${DRILL_POOL}`;
-  const stays = `${guestLabel(copy)} is still in the test pool, where the token has extra privileges; run \`${leavePoolCommand(vmid)}\` on a node`;
+  const stays = `${guestLabel(copy)} is still in the test pool, where the token has extra privileges`;
+  const next = `run \`${leavePoolCommand(vmid)}\` on a node`;
   try {
     if (shell !== null) {
       const what = `removal of ${guestLabel(copy)} from the pool ${DRILL_POOL}`;
@@ -41,7 +42,7 @@ export async function leaveTestPool(context: OperationContext, copy: AttemptCopy
   } catch (error) {
     rethrowUnlessRequestFailed(error, signal);
     if (error.message.includes('is not a pool member')) return left;
-    return warning(`${stays} (${messageOf(error)})`);
+    return warning(`${stays} (${messageOf(error)})`, next);
   }
-  return warning(stays);
+  return warning(stays, next);
 }

@@ -55,3 +55,36 @@ story('cleanup names a partial copy that only root can delete', {}, async (play)
   assert.match(output, /CT 1000101 on pve2 .*is kept.*`pct unlock 1000101` and `pct destroy 1000101/);
   assert.doesNotMatch(output, /nothing to clean up|no old copies/);
 });
+
+story('a warning that asks for nothing is no step', { setup: 'mutual' }, async (play) => {
+  await play.home.step('kill pve1');
+  await play.minutes(5);
+  const received = play.listen();
+  await play.run('failover --node pve1');
+  await play.minutes(5);
+  assert.ok(received().some(({ text }) => /^Details: .*warning: pbs-pve1 is unreachable/m.test(text)));
+  assert.deepEqual([...play.reader.faults], []);
+});
+
+story('a warning that asks for something has that as its step', { nodes: 3 }, async (play) => {
+  await play.home.step('kill pve1');
+  await play.minutes(5);
+  const received = play.listen();
+  play.trouble('backup', 10);
+  await play.run('failover --node pve1');
+  await play.minutes(5);
+  assert.match(
+    received().at(-1)?.text ?? '',
+    /^→ Run `proxwarden backup web`\.$[^]*the copy has no backup yet/m,
+  );
+});
+
+story('the title names the two of three nodes that have failed', { nodes: 3 }, async (play) => {
+  const received = play.listen();
+  await play.home.step('kill pve1', 'kill pve2');
+  await play.minutes(6);
+  assert.deepEqual(
+    received().map(({ title }) => title),
+    ['pve1 and pve2 are unreachable'],
+  );
+});

@@ -145,7 +145,10 @@ type Result = Pick<
   Ended,
   'text' | 'failback' | 'node' | 'isStopped' | 'outageMs' | 'uncountedMs' | 'lostMs' | 'backupAt'
 > & {
-  readonly [INTERNAL]?: Pick<Ending, 'isPlanned' | 'failedNode' | 'isUnverified' | 'followUp' | 'warnings'> &
+  readonly [INTERNAL]?: Pick<
+    Ending,
+    'isPlanned' | 'failedNode' | 'isUnverified' | 'followUp' | 'warningSteps'
+  > &
     Arrival;
 };
 
@@ -174,9 +177,10 @@ function aboutArrival({
 }
 
 function resultText(result: Result): Pick<Notice, 'text' | 'next'> {
-  const { followUp, warnings = [], notes = [result.text] } = result[INTERNAL] ?? {};
-  const later = followUp === undefined || warnings.length === 0 ? [] : [followUp];
-  return splitOffStep({ text: [...notes, ...later].join('; '), next: warnings.join('; ') || followUp });
+  const { followUp, warningSteps = [], notes = [result.text] } = result[INTERNAL] ?? {};
+  const steps = [...warningSteps, ...(followUp === undefined ? [] : [followUp])];
+  const text = steps.reduce((rest, next) => splitOffStep({ text: rest, next }).text, notes.join('; '));
+  return steps.length === 0 ? { text } : { text, next: steps.join('; ') };
 }
 
 function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 'repeats'> {

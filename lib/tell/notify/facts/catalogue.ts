@@ -296,18 +296,22 @@ const EVENTS = {
   'failover-started': { title: (facts) => `${are(facts)} being failed over`, todo: NOTHING, effect: cause },
   'up-again': {
     title: (facts) => `${are(facts)} up again${facts.to === undefined ? '' : `, on ${facts.to}`}`,
+    todo: NOTHING,
     effect: arrival,
   },
   unverified: {
     title: (facts) => `${are(facts)} running${onNode(facts)}, not verified`,
+    todo: () => 'run `proxwarden check` to see which check does not pass',
     effect: (facts, now, each) => (facts.to === undefined ? '' : arrival(facts, now, each)),
   },
   'failed-back': {
     title: (facts) => `${are(facts)} back${onNode(facts) || ' home'}`,
+    todo: NOTHING,
     effect: (facts, now, each) => [stillToCome(facts, now), ...failbackLines(each, now)],
   },
   moved: {
     title: ({ guests, n, to }) => `${guests} ${n('has', 'have')} moved${to === undefined ? '' : ` to ${to}`}`,
+    todo: NOTHING,
     effect: arrival,
   },
   'not-moved': { title: ({ guests, n }) => `${guests} ${n('has', 'have')} not moved` },
