@@ -7,6 +7,7 @@ import type { Runtime } from '../../model/runtime.ts';
 import { STATE_FORMAT } from '../../model/state/release.ts';
 import type { State } from '../../model/state/state.ts';
 import type { UpgradeWait } from '../../model/state/upgrade-wait.ts';
+import { conversionRefusal } from '../../state/directory/conversion.ts';
 import { stateLocation } from '../../state/directory/location.ts';
 import { readMembership } from '../../state/directory/members.ts';
 import { installedNodes, lastPollOn } from '../../state/installed-nodes.ts';
@@ -24,6 +25,12 @@ export type UpgradeObstacle =
 function awaitsConversion(dir: string): boolean {
   const place = stateLocation(dir);
   return isSharedByNodes(place) && hasEarlierFormat(place.dir);
+}
+
+/** What a command that writes would be told while this node has not taken over the state; null: nothing. */
+export function upgradeWarning(dir: string, state: State): string | null {
+  const refusal = awaitsConversion(dir) ? conversionRefusal(state) : null;
+  return refusal && `${refusal.message}; ${refusal.hint ?? ''}`;
 }
 
 /** Why a node with quorum must not convert the state; null: it may, or need not. */

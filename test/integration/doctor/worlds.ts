@@ -72,6 +72,13 @@ export const WORLDS: readonly Fault[] = [
     },
   ],
   [
+    'upgrade-unfinished',
+    (p) => {
+      fs(p, { kind: 'cluster', type: 'pmxcfs' });
+      p.runner = { ...p.runner, addresses: ['10.0.0.15'], upgradeWait: 'pve5 has been upgraded, and waits' };
+    },
+  ],
+  [
     'state-torn',
     (p) => {
       fs(p, { kind: 'cluster', type: 'pmxcfs' });
