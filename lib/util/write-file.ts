@@ -24,6 +24,8 @@ import { keepsChanging, NotAFileError, readRegularFile } from './read-file.ts';
 
 interface ReplaceOptions {
   readonly mode: number;
+  /** False: a power loss may leave the file empty or partial. Default: true. */
+  readonly sync?: boolean;
   readonly beforeReplace?: ((temp: string) => void) | undefined;
 }
 
@@ -79,13 +81,13 @@ function replaceOnCluster(path: string, bytes: Buffer, options: ReplaceOptions):
   throw keepsChanging(path);
 }
 
-function replaceByRename(path: string, text: Buffer, { mode, beforeReplace }: ReplaceOptions): void {
+function replaceByRename(path: string, text: Buffer, { mode, sync, beforeReplace }: ReplaceOptions): void {
   // The new file is in the same directory, since a rename does not cross file systems. Nobody can guess its name and
   // put a link there; two writers, even on two hosts, never get the same one; and programs that scan a directory (cron,
   // node_exporter) ignore it.
   const temp = join(dirname(path), `.${basename(path)}.${process.pid}.${randomBytes(4).toString('hex')}.tmp`);
   try {
-    writeNew(temp, text, mode);
+    writeNew(temp, text, mode, sync);
     beforeReplace?.(temp);
     renameSync(temp, path);
   } catch (error) {
@@ -134,11 +136,11 @@ export function createFile(path: string, text: string, mode: number): void {
   syncDirectory(dirname(path));
 }
 
-function writeNew(path: string, text: string | Buffer, mode: number): void {
+function writeNew(path: string, text: string | Buffer, mode: number, sync = true): void {
   const file = openSync(path, 'wx', mode);
   try {
     writeFileSync(file, text);
-    fsyncSync(file);
+    if (sync) fsyncSync(file);
   } catch (error) {
     removeQuietly(path);
     throw error;

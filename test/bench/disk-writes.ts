@@ -5,6 +5,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { RESYNC_MS, syncedCopyOf } from '../../lib/state/directory/routine.ts';
+import { dateOf } from '../../lib/state/history/availability.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { DAY_MS, MINUTE_MS } from '../../lib/util/units.ts';
 import { withCluster } from './cluster.ts';
@@ -44,18 +46,22 @@ export const diskWrites: Bench = async ({ quick }) => {
   if (quick && process.geteuid?.() !== 0) return [];
   const bytesPerMinute = await withExt4((dir, written) =>
     withCluster({ guests: 20, check: 'http', state: join(dir, 'state') }, async (cluster) => {
-      const minutes = async (count: number): Promise<void> => {
+      const perMinute = async (count: number): Promise<number> => {
+        const before = written();
         for (let n = 0; n < count; n += 1)
-          await Promise.all([cluster.run(CRON_LINE), systemClock.sleep(MINUTE_MS)]);
+          if (quick) await cluster.run('check-and-failover');
+          else await Promise.all([cluster.run(CRON_LINE), systemClock.sleep(MINUTE_MS)]);
+        return (written() - before) / count;
       };
-      // The first runs record the guests. No sync follows: each end of the period has the same unwritten pages.
-      await (quick ? cluster.run('check-and-failover') : minutes(2));
-      const before = written();
-      await (quick ? cluster.run('check-and-failover') : minutes(MINUTES));
-      const bytes = written() - before;
-      assert.ok(bytes > 0, 'the device has counted no write');
+      // The first runs record the guests. No sync follows: each end of a period has the same unwritten pages.
+      assert.ok((await perMinute(3)) > 0, 'the device has counted no write');
+      const usual = await perMinute(MINUTES);
+      // Without their synced copies, the next run writes what is otherwise written once in RESYNC_MS.
+      for (const path of ['state.json', `days/${dateOf(Date.now())}.json`])
+        rmSync(syncedCopyOf(join(dir, 'state', path)));
+      const synced = await perMinute(1);
       assert.match((await cluster.run('check-and-failover')).stdout, /^20 of 20 /);
-      return bytes / MINUTES;
+      return usual + ((synced - usual) * MINUTE_MS) / RESYNC_MS;
     }),
   );
   return [

@@ -21,6 +21,7 @@ function heartbeatFile(dir: string): DurableJson<z.infer<typeof HeartbeatRecord>
   return new DurableJson(join(dir, 'heartbeat.json'), {
     schema: HeartbeatRecord,
     version: 1,
+    isCache: true,
     ifDamaged: 'absent',
     what: 'heartbeat file',
     advice: 'move the file away; nothing is lost',

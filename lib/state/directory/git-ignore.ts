@@ -17,6 +17,7 @@ const PATTERNS = [
   ...JOURNAL_FOLDERS,
   ...'configs days lock lost plans record spare-*'.split(' '),
   ...'.gitignore datacenter.cfg.bak events*.ndjson glanced heartbeat-failed.* renamed'.split(' '),
+  '.state.json.synced',
   // Files that are being replaced.
   '.*.*.*.tmp',
   '*.json.*.tmp',

@@ -12,6 +12,7 @@ import { errnoOf, StateError } from '../../util/errors.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { DurableJson, fileFailure, removeStaleTempFiles } from '../directory/durable.ts';
 import { giveToOwner } from '../directory/owner.ts';
+import { syncedCopyOf } from '../directory/routine.ts';
 
 /** How many days are kept, today included. */
 export const RETENTION_DAYS = 90;
@@ -69,10 +70,19 @@ function firstOf(days: number, now: number): string {
   return dateOf(now - (days - 1) * DAY_MS);
 }
 
-function fileOf<T>(dir: string, date: string, schema: z.ZodType<T>): DurableJson<T> {
-  return new DurableJson(join(dir, 'days', `${date}.json`), {
+/** Only further healthy runs may be lost. */
+function hasSameDowntime(before: DaySummary, after: DaySummary): boolean {
+  const [a, b] = [before, after].map(({ containers }) =>
+    JSON.stringify(Object.entries(containers).map(([name, { downMs, outages }]) => [name, downMs, outages])),
+  );
+  return a === b;
+}
+
+function fileOf<T extends DaySummary>(dir: string, date: string, schema: z.ZodType<T>): DurableJson<T> {
+  return new DurableJson<T>(join(dir, 'days', `${date}.json`), {
     schema,
     version: 1,
+    isRoutine: hasSameDowntime,
     ifDamaged: 'refuse',
     what: 'daily statistics file',
     advice: 'move the file away; only the statistics of that day are lost',
@@ -81,7 +91,7 @@ function fileOf<T>(dir: string, date: string, schema: z.ZodType<T>): DurableJson
 }
 
 /**
- * Durably updates the file for the day of `at` in the state directory `dir`, and removes expired days. Throws
+ * Updates the file for the day of `at` in the state directory `dir`, and removes expired days. Throws
  * StateError, in which case the file is unchanged.
  */
 export function updateDay(dir: string, at: number, change: (day: Day) => void): void {
@@ -105,7 +115,8 @@ function pruneDays(dir: string, now: number): void {
     giveToOwner(folder);
     const past = filesIn(folder).flatMap(([name, date]) => (date < dateOf(now) ? name : []));
     for (const name of past.toSorted().slice(0, 1 - RETENTION_DAYS))
-      rmSync(join(folder, name), { force: true });
+      for (const path of [syncedCopyOf(join(folder, name)), join(folder, name)])
+        rmSync(path, { force: true });
   } catch (error) {
     throw fileFailure(folder, `clean up ${folder}`, error);
   }

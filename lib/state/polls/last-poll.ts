@@ -7,12 +7,16 @@ import { join } from 'node:path';
 import { errnoOf } from '../../util/errors.ts';
 import { giveToOwner } from '../directory/owner.ts';
 
+/** Each new mtime costs a commit of the file system's journal, so only every second poll is recorded. */
+const MIN_GAP_MS = 15_000;
+
 /**
  * Records a quick poll. `dir`: the directory for host-local files; `at`: epoch ms. Write errors are ignored, since full
  * runs detect a full disk.
  */
-export function recordQuickPoll(dir: string, at: number): void {
+export function recordQuickPoll(dir: string, at: number, lastRunAt: number): void {
   try {
+    if (at - lastPollAt(dir, lastRunAt) < MIN_GAP_MS) return;
     const file = openSync(join(dir, 'glanced'), 'a', 0o600);
     try {
       futimesSync(file, at / 1000, at / 1000);

@@ -22,6 +22,7 @@ function observationFile(dir: string): DurableJson<Observation> {
   return new DurableJson(join(dir, 'observation.json'), {
     schema: Observation,
     version: 2,
+    isCache: true,
     ifDamaged: 'absent',
     what: 'observation',
     advice: RUN_CHECK_HINT,

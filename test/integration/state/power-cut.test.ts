@@ -4,13 +4,15 @@
  */
 
 import assert from 'node:assert/strict';
-import { appendFileSync, existsSync, mkdirSync, rmSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
+import { readDays, updateDay } from '../../../lib/state/history/availability.ts';
 import { appendEvents, EVENTS_MAX_BYTES, readEvents } from '../../../lib/state/history/events.ts';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { loadPlan, savePlan } from '../../../lib/state/plans.ts';
-import { readObservation, writeObservation } from '../../../lib/state/polls/observation.ts';
+import { lastObservation, writeObservation } from '../../../lib/state/polls/observation.ts';
 import { openState } from '../../../lib/state/store.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { scratchFolder } from '../../scratch.ts';
@@ -28,6 +30,7 @@ interface Promised {
   readonly attempts: Map<string, readonly (number | null)[]>;
   events: number;
   plans: readonly string[];
+  /** A cache, so any version or none. */
   observation: readonly (number | null)[];
 }
 
@@ -44,8 +47,7 @@ async function assertFound(dir: string, promised: Promised): Promise<void> {
   const events = readEvents(dir).events.map((event) => event.at);
   for (let at = 1; at <= promised.events; at += 1) assert.ok(events.includes(at), `event ${at}`);
   for (const id of promised.plans) assert.equal(loadPlan(dir, id, 0).id, id);
-  let seen: number | null = null;
-  if (existsSync(join(dir, 'observation.json'))) seen = readObservation(dir, { now: 0, maxAgeMs: 1e9 }).at;
+  const seen = lastObservation(dir, 0)?.at ?? null;
   assert.ok(promised.observation.includes(seen), `observation: ${seen}`);
   // The next run must be able to continue from here.
   await state.update((s) => void (s.lastRunAt = 77));
@@ -89,7 +91,7 @@ async function live(dir: string, promised: Promised): Promise<void> {
   const store = openOperations(dir, deps);
   for (const run of [1, 2]) {
     promised.runs = [...promised.runs, run];
-    await state.update((s) => void (s.lastRunAt = run));
+    await state.update((s) => void Object.assign(s, { lastRunAt: run, failovers: [run] }));
     promised.runs = [run];
     promised.observation = [...promised.observation, run];
     writeObservation(dir, {
@@ -101,7 +103,6 @@ async function live(dir: string, promised: Promised): Promise<void> {
       clusters: {},
       backups: [],
     });
-    promised.observation = [run];
     const id = IDS[run - 1] ?? '';
     promised.attempts.set(id, [null, 0]);
     const op = store.create(draftOperation(id, `web${run}`));
@@ -119,6 +120,61 @@ async function live(dir: string, promised: Promised): Promise<void> {
     promised.plans = [...promised.plans, `plan${run}`];
   }
 }
+
+test('a power cut may undo idle polls, but never the changes between them', async (t) => {
+  const root = scratchFolder('power');
+  t.after(() => rmSync(root, { recursive: true, force: true }));
+  const dir = join(root, 'home', 'state');
+  mkdirSync(join(root, 'home'));
+  const power = new PowerCut(join(root, 'home'));
+  t.after(() => power.stop());
+  const state = openState(dir, deps);
+  const poll = async (at: number, failures: number): Promise<void> => {
+    await state.update((s) => {
+      s.lastRunAt = at;
+      s.containers['web'] = { ...emptyGuestState(), failures, readAt: at };
+    });
+    updateDay(dir, 0, ({ containers }) => {
+      containers['web'] = {
+        runs: at,
+        healthy: 0,
+        seenMs: at,
+        downMs: failures,
+        lastAt: at,
+        latency: {},
+        maxMs: null,
+      };
+    });
+  };
+  await poll(1, 0);
+  let allowed = [0];
+  const cuts: { readonly at: string; readonly left: string; readonly allowed: number[] }[] = [];
+  const cut = (call: string): void => {
+    for (const remains of REMAINS) {
+      const left = join(root, `${cuts.length}`);
+      power.leave(left, remains);
+      cuts.push({ at: `${remains} after ${call}`, left: join(left, 'state'), allowed });
+    }
+  };
+  power.onCall = cut;
+  for (const [index, failures] of [0, 0, 1, 1, 1, 0, 0].entries()) {
+    allowed = [...allowed, failures];
+    await poll(index + 2, failures);
+    allowed = [failures];
+    cut('the poll');
+  }
+  power.stop();
+  assert.ok(
+    cuts.some(({ left }) => readFileSync(join(left, 'state.json')).length === 0),
+    'no state was torn',
+  );
+  for (const { at, left, allowed: then } of cuts) {
+    const found = openState(left, deps);
+    assert.ok(then.includes(found.read().containers['web']?.failures ?? NaN), at);
+    assert.ok(then.includes(readDays(left, 0).days[0]?.containers['web']?.downMs ?? NaN), at);
+    assert.equal((await found.update((s) => void (s.lastRunAt = 77))).lastRunAt, 77);
+  }
+});
 
 test('rotated events survive a power cut', (t: TestContext) => {
   const root = scratchFolder('power');

@@ -1,0 +1,37 @@
+/** Recognizes a poll that has found nothing new. Pure. */
+
+import type { GuestState, State } from './state.ts';
+
+/** Whether a counted poll has only renewed times and measurements. A field that is not listed here counts as news. */
+export function isIdlePoll(before: State, after: State): boolean {
+  return before.lastRunAt !== after.lastRunAt && lastingPart(before) === lastingPart(after);
+}
+
+function lastingPart(state: State): string {
+  return JSON.stringify({
+    ...state,
+    lastRunAt: state.lastRunAt === null,
+    recentRuns: null,
+    runners: Object.keys(state.runners),
+    lastSeenOnline: Object.keys(state.lastSeenOnline),
+    clusters: Object.entries(state.clusters).map(([name, cluster]) => [
+      name,
+      { ...cluster, at: null, readAt: null, quorum: cluster.quorum?.booted },
+    ]),
+    containers: Object.entries(state.containers).map(([name, guest]) => [name, lastingPartOfGuest(guest)]),
+  });
+}
+
+function lastingPartOfGuest(guest: GuestState): object {
+  const { verdict, identity, onbootOff } = guest;
+  return {
+    ...guest,
+    countedAt: null,
+    readAt: null,
+    lastHealthyAt: guest.lastHealthyAt === null,
+    // This reason contains the latency.
+    verdict: verdict?.kind === 'healthy' ? { ...verdict, reason: null } : verdict,
+    onbootOff: Object.keys(onbootOff),
+    identity: identity && { ...identity, readAt: null, memUsed: null, diskUsed: null },
+  };
+}
