@@ -16,15 +16,22 @@ import { wrapLines } from '../../lib/tell/formats/wrap.ts';
 import { faultsOf, figuresOf, isLoud, noiseOf } from '../../test/compare/noise.ts';
 import { judge, VERDICTS, type Measure, type Result } from '../../test/compare/outcome.ts';
 import { CACHE, Side } from '../../test/compare/side.ts';
-import { describeStory, FIRST_WITH_THREE_GUESTS, storyOf } from '../../test/compare/story.ts';
+import {
+  describeStory,
+  FIRST_WITH_RESTARTS,
+  FIRST_WITH_THREE_GUESTS,
+  storyOf,
+} from '../../test/compare/story.ts';
 import { PREVIOUS } from '../../test/support/harness/previous-release.ts';
 import { RUNS, SEED } from '../../test/support/switches.ts';
 
 const STORIES = 300;
-/** For each so many stories, one with three guests is added. */
+/** For each so many stories, one with three guests is added, and one with `autoRestart`. */
 const STORIES_PER_LARGER = 10;
 /** Each process needs seconds to optimize the program, but grows with each story. */
 const STORIES_PER_PROCESS = 50;
+
+const ALONE = 'judged alone';
 
 const words = process.argv.slice(2);
 const refs = words.length === 0 ? [PREVIOUS.commit] : words;
@@ -66,7 +73,10 @@ if (problems.length > 0) {
 const seeds = chosen ?? [
   ...range(1, length),
   ...range(FIRST_WITH_THREE_GUESTS, Math.floor(length / STORIES_PER_LARGER)),
+  ...range(FIRST_WITH_RESTARTS, Math.floor(length / STORIES_PER_LARGER)),
 ];
+/** The other stories are played and judged on the new side alone. */
+const compared = seeds.filter((seed) => storyOf(seed).consent === 'auto');
 const isSingle = chosen?.length === 1;
 
 function allFaults({ faults, transcript }: Result): string[] {
@@ -76,7 +86,7 @@ function allFaults({ faults, transcript }: Result): string[] {
 /** Plays what the caches lack. The second side plays backward, which exposes what one story leaves for the next. */
 async function playAll(sides: readonly Side[], beyond: string): Promise<void> {
   const batches = sides.flatMap((side, index) => {
-    const missing = (index === 0 ? seeds : seeds.toReversed()).filter((seed) => !side.results.has(seed));
+    const missing = (index === 0 ? compared : seeds.toReversed()).filter((seed) => !side.results.has(seed));
     const count = Math.ceil(missing.length / STORIES_PER_PROCESS);
     return Array.from({ length: count }, (_, n) => ({
       side,
@@ -92,8 +102,8 @@ async function playAll(sides: readonly Side[], beyond: string): Promise<void> {
 }
 
 /** Prints a story if it has become worse, has a fault, or was asked for. Returns its verdict. */
-function report(seed: number, old: Result, next: Result): string {
-  const [before, after] = [old.outcome, next.outcome];
+function report(seed: number, old: Result | undefined, next: Result): string {
+  const [before, after] = [old?.outcome, next.outcome];
   const print = (verdict: string, ...lines: string[]): string => {
     const replay = isSingle ? [] : [`SEED=${seed} npm run compare -- ${refs.join(' ')}`];
     const faults = allFaults(next).map((fault) => `fault: ${fault}`);
@@ -101,13 +111,17 @@ function report(seed: number, old: Result, next: Result): string {
     console.log(`${wrapLines([`seed ${seed}: ${verdict}`, ...details].join('\n'), 80, true)}\n`);
     return verdict;
   };
-  if (isSingle) console.log(`=== before\n${old.timeline}\n\n=== after\n${next.timeline}\n`);
+  if (isSingle) console.log(`=== before\n${old?.timeline ?? 'not played'}\n\n=== after\n${next.timeline}\n`);
   if (typeof before === 'string' || typeof after === 'string')
     return print(
       'broken off',
       ...(typeof before === 'string' ? [`before: ${before}`] : []),
       ...(typeof after === 'string' ? [`after: ${after}`] : []),
     );
+  if (before === undefined) {
+    if (after.violations > 0) return print('worse', `violations: ${after.violations}`);
+    return allFaults(next).length > 0 || isSingle ? print(ALONE) : ALONE;
+  }
   const { verdict, worse, better } = judge(before, after);
   if (worse.length + allFaults(next).length === 0 && !isSingle) return verdict;
   const changes = (label: string, keys: readonly Measure[]): string[] =>
@@ -121,7 +135,7 @@ function report(seed: number, old: Result, next: Result): string {
 function reportNoise(old: Side, next: Side): boolean {
   const noise = (side: Side, seed: number) => noiseOf(side.resultOf(seed).transcript);
   const [before = [], after = []] = [old, next].map((side) =>
-    figuresOf(seeds.map((seed) => noise(side, seed))),
+    figuresOf(compared.map((seed) => noise(side, seed))),
   );
   const cells = (...values: (string | number)[]): string =>
     values
@@ -146,17 +160,25 @@ try {
   // A single story is played anew, so that it can show a difference between two plays of one program.
   if (isSingle) next.results.clear();
   await playAll([old, next], beyond);
-  const verdicts = seeds.map((seed) => report(seed, old.resultOf(seed), next.resultOf(seed)));
-  const counts = [...VERDICTS, 'broken off'].map((kind) => [verdicts.filter((v) => v === kind).length, kind]);
+  const verdicts = seeds.map((seed) =>
+    report(seed, compared.includes(seed) ? old.resultOf(seed) : undefined, next.resultOf(seed)),
+  );
+  const counts = [...VERDICTS, ALONE, 'broken off'].map((kind) => [
+    verdicts.filter((v) => v === kind).length,
+    kind,
+  ]);
   const troubled = seeds.filter((seed) => storyOf(seed).trouble !== null);
-  const fired = troubled.filter((seed) => old.resultOf(seed).hasFired || next.resultOf(seed).hasFired);
+  const fired = troubled.filter(
+    (seed) => old.results.get(seed)?.hasFired === true || next.resultOf(seed).hasFired,
+  );
   console.log(counts.flatMap(([count, kind]) => (count === 0 ? [] : `${count} ${kind}`)).join(', '));
   const [faultyBefore = 0, faulty = 0] = [old, next].map(
-    (side) => seeds.filter((seed) => allFaults(side.resultOf(seed)).length > 0).length,
+    (side) =>
+      (side === old ? compared : seeds).filter((seed) => allFaults(side.resultOf(seed)).length > 0).length,
   );
   console.log(`${faulty} with a fault, ${faultyBefore} before`);
   console.log(`${fired.length} of ${troubled.length} troubles met a recovery`);
-  const isCalm = reportNoise(old, next);
+  const isCalm = compared.length === 0 || reportNoise(old, next);
   if (old.isStale || next.isStale) console.log('STALE=1: some results may be from an earlier lab or harness');
   const connections = readFileSync(beyond, 'utf8');
   if (connections !== '') console.error(`stories have tried to reach beyond loopback:\n${connections}`);

@@ -58,7 +58,7 @@ export const boot: Bench = async ({ quick }) => {
     rows.push({
       what,
       ours: usual === most ? usual : `median ${usual}, maximum ${most}`,
-      against: `without the rule (subtracted from the result): ${ms(bareMs)}`,
+      against: `without the hold and its rule (subtracted from the result): ${ms(bareMs)}`,
       value: median(times) - bareMs,
       goal: null,
       unit: 'ms',
@@ -72,7 +72,7 @@ export const boot: Bench = async ({ quick }) => {
     {
       what: 'a node that has missed a failover boots beside a QDevice: replaced originals that start',
       ours: `${ours.started} of ${ours.replaced}`,
-      against: `without the rule: ${bare.started} of ${bare.replaced}`,
+      against: `without the hold and its rule: ${bare.started} of ${bare.replaced}`,
       value: (100 * ours.started) / ours.replaced,
       goal: 0,
       unit: '%',

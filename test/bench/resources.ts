@@ -13,29 +13,11 @@ const MINUTES_PER_DAY = 1440;
 const UNIT = { memoryMb: 1024, tasks: 256 };
 const SAMPLE_MS = 250;
 
-/**
- * Makes a process print its peak memory and the bytes that it has written to files as its last line. The kernel's count
- * of blocks depends on when the page cache was flushed. `--import` would add a module loader to the memory.
- */
-const PRINT_USAGE = `const fs = require('node:fs');
-const { writeSync, writeFileSync } = fs;
-let written = 0;
-fs.writeSync = (file, ...rest) => {
-  const bytes = writeSync(file, ...rest);
-  if (file > 2 && fs.fstatSync(file).isFile()) written += bytes;
-  return bytes;
-};
-// This may call writeSync.
-fs.writeFileSync = (file, data, options) => {
-  const before = written;
-  writeFileSync(file, data, options);
-  written = before + Buffer.byteLength(data);
-};
-require('node:module').syncBuiltinESMExports();
-process.on('exit', () => console.error(JSON.stringify({ ...process.resourceUsage(), written })));`;
+/** Makes a process print its peak memory as its last line. `--import` would add a module loader to the memory. */
+const PRINT_USAGE = `process.on('exit', () => console.error(JSON.stringify(process.resourceUsage())));`;
 const PEAK_MEMORY_GOAL_MB = 110;
-/** In KiB, and in bytes. */
-const Usage = z.object({ maxRSS: z.number(), written: z.number().positive() });
+/** In KiB. */
+const Usage = z.object({ maxRSS: z.number() });
 
 export const daily: Bench = ({ quick }) =>
   withCluster({ guests: 20, check: 'http' }, async (cluster) => {
@@ -50,7 +32,7 @@ export const daily: Bench = ({ quick }) =>
       },
     );
     assert.match(stdout, /^20 of 20 /);
-    const { maxRSS, written } = Usage.parse(JSON.parse(stderr.trim().split('\n').at(-1) ?? ''));
+    const { maxRSS } = Usage.parse(JSON.parse(stderr.trim().split('\n').at(-1) ?? ''));
     const row = (what: string) => ({ what: `20 healthy containers: ${what}`, against: '', goal: null });
     return [
       {
@@ -58,12 +40,6 @@ export const daily: Bench = ({ quick }) =>
         ours: `${ms(cpuMs)} per minute`,
         value: (cpuMs * MINUTES_PER_DAY) / 60_000,
         unit: 'min',
-      },
-      {
-        ...row('disk writes per day'),
-        ours: `${Math.round(written / 1024)} KiB per minute`,
-        value: (written * MINUTES_PER_DAY) / 2 ** 20,
-        unit: 'MB',
       },
       {
         ...row('peak memory'),

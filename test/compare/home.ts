@@ -1,4 +1,4 @@
-/** The home of a story: its world, its inventory with automatic failover, and its scheduled runs. */
+/** The home of a story: its world, its inventory with automatic failover or restarts, and its scheduled runs. */
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { MIB_PER_GB, MIB_PER_S, type Story } from './story.ts';
 import type { Change } from './transcript.ts';
 
 export type Layout = Pick<Story, 'setup' | 'nodes' | 'isVm' | 'gigabytes' | 'room'> &
-  Partial<Pick<Story, 'stopSeconds' | 'guests'>> & {
+  Partial<Pick<Story, 'stopSeconds' | 'guests' | 'consent'>> & {
     /** Further lines of the guest's config. */
     readonly config?: Readonly<Record<string, string>>;
   };
@@ -94,7 +94,7 @@ function worldOf(layout: Layout): WorldFile {
 }
 
 function inventoryOf(layout: Layout, nodes: readonly string[]): string {
-  const { setup } = layout;
+  const { setup, consent = 'auto' } = layout;
   const targets = `[${[...nodes.slice(1), 'pve1'].join(', ')}]`;
   const neighbors = neighborsOf(layout).map(
     ({ name, vmid }) =>
@@ -107,7 +107,7 @@ ${setup === 'plugs' ? `nodes:\n${nodes.map((node) => `  ${node}: $plug`).join('\
 defaults:
   interval: 10s
   backup: { storage: nas }
-  failover: { auto: true, restoreStorage: local-lvm }
+  failover: { ${consent}: true, restoreStorage: local-lvm }
 guests:
   web:
     vmid: 101
@@ -159,7 +159,7 @@ export class TimedHome {
     for (const name of readdirSync(dir).filter((each) => each.endsWith('.yaml'))) {
       const documents = parseAllDocuments(readFileSync(join(dir, name), 'utf8'));
       for (const each of documents.filter((one) => one.has('cluster')))
-        each.setIn(['defaults', 'failover', 'auto'], true);
+        each.setIn(['defaults', 'failover', this.#layout.consent ?? 'auto'], true);
       writeFileSync(join(dir, name), documents.join(''));
     }
   }

@@ -20,6 +20,8 @@ export class Owner {
   obeyedAt = 0;
   /** The end of the owner's pause or maintenance. */
   suspendedUntil = 0;
+  /** For each `failover` that the owner has run, the number of the lab's calls before it. */
+  readonly failoversAt: number[] = [];
   readonly #timed: TimedHome;
   readonly #patienceMs: number;
   /** The alerts before this one are outdated. */
@@ -192,6 +194,7 @@ export class Owner {
     // A command that ends within seconds must not cost the owner a minute.
     const meanwhile = (): Promise<void> => timed.tick(timed.now === now ? now + 5_000 : Infinity);
     if (!line.startsWith('proxwarden status')) timed.onChange('the owner acts');
+    if (line.startsWith('proxwarden failover')) this.failoversAt.push(stage.labs.calls.length);
     const result = await atTerminal(stage, line.slice('proxwarden '.length), replies, meanwhile);
     timed.typedAt = timed.now;
     if (result.code === 0 && !line.startsWith('proxwarden status')) this.obeyedAt = now;

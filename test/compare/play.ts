@@ -1,5 +1,6 @@
 /** Plays a story: its outages, and then a failure of the guest's node, or its failback. */
 
+import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { MINUTE_MS } from '../../lib/util/units.ts';
 import { TimedHome } from './home.ts';
 import { leftovers } from './leftovers.ts';
@@ -54,7 +55,7 @@ export class Player {
       }
       for (let n = 0; n < outages; n += 1) {
         await timed.until(first + n * period * MINUTE_MS);
-        await this.#outage(n === 0);
+        await this.#withinConsent(() => this.#outage(n === 0));
       }
       await timed.until(first + outages * period * MINUTE_MS);
       const outcome = Object.entries(await this.#ending());
@@ -100,6 +101,21 @@ export class Player {
     reader.isExcused = false;
   }
 
+  /** With only `autoRestart`, no other copy is restored or started before the owner asks for a failover. */
+  async #withinConsent(outage: () => Promise<void>): Promise<void> {
+    const { calls } = this.timed.stage.labs;
+    const [from, own] = [calls.length, this.timed.running?.vmid];
+    await outage();
+    if (this.#story.consent === 'auto') return;
+    const askedAt = this.#owner.failoversAt.find((count) => count >= from);
+    const move = calls.slice(from, askedAt).find((call) => {
+      const restored = /^POST \S+\/(?:lxc|qemu) .*vmid=(\d+)/.exec(call)?.[1];
+      const started = /^POST \S+\/(\d+)\/status\/start/.exec(call)?.[1];
+      return restored === undefined ? Number(started ?? own) !== own : !isDrillVmid(Number(restored));
+    });
+    if (move !== undefined && own !== undefined) this.#reader.fault('moves without consent', move);
+  }
+
   async #outage(isFirst: boolean): Promise<void> {
     const [{ timed }, owner] = [this, this.#owner];
     const { failure, trouble, intervention, reaction, deadline, gigabytes } = this.#story;
@@ -122,6 +138,8 @@ export class Player {
       if (!timed.areAllUp) await act();
     }
     repair();
+    if (failure === 'crash' && trouble === null && intervention === null && owner.commands > 0)
+      this.#reader.fault('a crash needs the owner');
     if (timed.areAllUp) return;
     this.#unrecovered += 1;
     this.#reader.fault('stays down after an outage');
@@ -181,7 +199,9 @@ export class Player {
       urgentAlerts: ntfy.received.filter(({ priority }) => priority === URGENT).length,
     };
     owner.forgetAlerts();
-    await (this.#story.ending === 'failback' ? this.#failBack() : this.#lastFailure());
+    await (this.#story.ending === 'failback'
+      ? this.#failBack()
+      : this.#withinConsent(() => this.#lastFailure()));
     if (!timed.areAllUp) this.#reader.fault(`stays down after the last ${this.#story.ending}`);
     meter.read();
     const crashes = log.text().match(/is a bug|internal error/gi)?.length ?? 0;

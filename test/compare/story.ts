@@ -85,7 +85,12 @@ const BUTTONS = ['Shutdown', 'Shutdown', 'Pause', 'an ignored Shutdown'] as cons
 /** From this seed on, `web` shares its node with two small guests. The earlier seeds keep their stories. */
 export const FIRST_WITH_THREE_GUESTS = 2001;
 
+/** From this seed on, the inventory has `autoRestart` instead of `auto`. Releases up to 0.11.0 reject that key. */
+export const FIRST_WITH_RESTARTS = 3001;
+
 export interface Story {
+  /** The key under `failover` that the owner has set. */
+  readonly consent: 'auto' | 'autoRestart';
   readonly guests: 1 | 3;
   readonly setup: (typeof SETUPS)[number] | (typeof RARER_SETUPS)[number]['setup'];
   readonly nodes: number;
@@ -176,7 +181,8 @@ export function storyOf(seed: number): Story {
   const deadline = Math.ceil(50 + 4 * copy);
   const period = 60 * (Math.ceil((deadline + 40 + 5 * copy) / 60) + draw.spareHours);
   return {
-    guests: seed < FIRST_WITH_THREE_GUESTS ? 1 : 3,
+    consent: seed < FIRST_WITH_RESTARTS ? 'auto' : 'autoRestart',
+    guests: seed >= FIRST_WITH_THREE_GUESTS && seed < FIRST_WITH_RESTARTS ? 3 : 1,
     setup,
     isVm,
     gigabytes,
@@ -241,6 +247,7 @@ export function describeStory(story: Story): string {
   const lasts = failure === 'node off' || failure === 'down on any node' ? ` for ${endsAfter} min` : '';
   return [
     `${setup}, ${nodes} nodes, a ${isVm ? 'VM' : 'container'} of ${gigabytes} GB, space for ${room}`,
+    ...(story.consent === 'auto' ? [] : ['only restarts are automatic']),
     ...(story.guests === 1 ? [] : ['two small containers beside it']),
     ...(story.stopSeconds === 0 ? [] : [`it needs ${story.stopSeconds} s to shut down`]),
     ...(story.button === null ? [] : [`first ${story.button}`]),
