@@ -26,12 +26,28 @@ test('status names a suspended process, and the command that ends it', () =>
     'expect running web on pve2',
   ]));
 
+test('one alert names the process, and ends when the move continues', () =>
+  playHome({}, [
+    ...suspendedFor('15m'),
+    'cron 5',
+    'expect mail /kill -9 \\d+. on runner/',
+    'cron 5',
+    'expect 1 mails of /has not reported for/',
+    'join',
+    'cron 3',
+    'expect running web on pve2',
+    'run status',
+    'expect not said /has not reported/',
+  ]));
+
 test('a process that waits for a slow shutdown is not silent', () =>
   playHome({}, [
     'cron',
     'web needs 5m to shut down',
     'run failover web --planned --yes &',
-    'wait 270s',
+    'cron 4',
+    'wait 20s',
+    'expect 0 mails of /has not reported/',
     'run status',
     'expect said /in progress/',
     'expect not said /has not reported/',

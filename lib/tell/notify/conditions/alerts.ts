@@ -27,6 +27,7 @@ import { duplicateAlerts } from './duplicate-alerts.ts';
 import { guestAlerts } from './guest-alerts.ts';
 import { pauseAlerts } from './pause-alerts.ts';
 import { transferAlerts, dailyCheckAlerts, jobAlerts, tightDiskAlerts } from './protection-alerts.ts';
+import { withSilentProcesses } from './silent-process.ts';
 import { slowAlerts } from './slow-alerts.ts';
 import { splitAlerts } from './split-alerts.ts';
 import { withUnverified } from './unverified.ts';
@@ -64,7 +65,8 @@ export function alertsOf(
     ...tightDiskAlerts(result, inventory, now),
     ...jobAlerts(result, inventory, running, now),
   ];
-  return withUnverified(withDowntime(alerts, result, { inventory, running, now, holds }), result);
+  const all = withDowntime(alerts, result, { inventory, running, now, holds });
+  return withUnverified(withSilentProcesses(all, result), result);
 }
 
 function manualStopAlerts({ state, decisions, observation }: RunResult, inventory: Inventory): Alert[] {
