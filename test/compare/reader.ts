@@ -27,6 +27,8 @@ export class Reader {
   /** By guest: when it last served. */
   readonly #upAt = new Map<string, number>();
   #copiedAt = 0;
+  /** When no machine with ProxWarden had power, so that no program could have sent anything. */
+  #hostlessAt = 0;
   /** By node: since when it has been without power. */
   readonly #offSince = new Map<string, number>();
 
@@ -52,6 +54,7 @@ export class Reader {
     for (const message of home.inbox.slice(this.#read)) this.#judge(message);
     this.#read = home.inbox.length;
     if (isCopying) this.#copiedAt = now;
+    if (home.hosts.length === 0) this.#hostlessAt = now;
     for (const [guest, upAt] of this.#upAt)
       if (!down.includes(guest) || this.isExcused) this.#upAt.set(guest, now);
       else this.#judgeSilence(guest, upAt);
@@ -62,7 +65,7 @@ export class Reader {
     const { obeyedAt, suspendedUntil } = this.#owner;
     const last = home.inbox.findLast((message) => message.at >= upAt && concerns(message, guest, home.names));
     if (last !== undefined && asksToAct(last.sent) && last.at >= obeyedAt) return;
-    const from = Math.max(upAt, last?.at ?? 0, obeyedAt, suspendedUntil, noRunsUntil);
+    const from = Math.max(upAt, last?.at ?? 0, obeyedAt, suspendedUntil, noRunsUntil, this.#hostlessAt);
     if (now > Math.max(from + HOLD_MS, namedTime(last), this.#copiedAt + AFTER_TASK_MS) + SLACK_MS)
       this.fault('silent', `${guest} is still down after "${last?.title ?? 'no notification'}"`);
   }
