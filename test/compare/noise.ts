@@ -32,9 +32,11 @@ export interface Noise {
 export function noiseOf(transcript: Transcript): Noise {
   const { guests, messages, changes } = transcript;
   const bounds = changes.filter(({ kind }) => kind === 'an outage begins' || kind === 'the failback begins');
+  // A failback is no outage, and its commands answer at a terminal.
+  const end = changes.find(({ kind }) => kind === 'the failback begins')?.at ?? Infinity;
   const threads = guests.map((guest) => ({
     guest,
-    about: messages.filter((message) => concerns(message, guest, guests)),
+    about: messages.filter((message) => message.at < end && concerns(message, guest, guests)),
   }));
   return {
     counts: bounds.flatMap(({ at: from, kind }, n) => {
