@@ -3,6 +3,7 @@
  * The current copy keeps serving meanwhile. The overwrite checks their result again (copy/overwrite-check.ts).
  */
 
+import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { restoresAsRoot } from '../../decide/placement/host-settings.ts';
 import { backupOmissions } from '../../decide/placement/omissions.ts';
 import { rootDigests } from '../../decide/placement/root-settings.ts';
@@ -27,7 +28,7 @@ import {
   rethrowUnlessStepFailed,
 } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
-import { shellWord } from '../../util/text.ts';
+import { listed, shellWord } from '../../util/text.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { recordKeptArchive, releaseKeptArchive } from '../backup/kept-archives.ts';
 import { createBackup } from '../backup/vzdump.ts';
@@ -35,6 +36,7 @@ import { lostDisksAdvice, listBackupsOf, reusableArchive, testRecord } from '../
 import { removeTestCopy } from '../copy/remove-test-copy.ts';
 import { buildRestoreCall, usbOverrides } from '../copy/restore/restore-call.ts';
 import { assertRootSettings, editAsRoot } from '../copy/root-config.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
@@ -105,7 +107,26 @@ export async function archiveOriginal(
     }).catch((error: unknown) => rethrowUnlessStepFailed(error, context.signal));
   throw new BlockedError(
     `${isKept}, because its archive ${volid} is not verified (${test?.note ?? ''}); ${otherwise}, or \`proxwarden failback ${op.container} --accept-loss ${shellWord([...plan.acceptedLosses, UNVERIFIED].join(','))}\` to overwrite the original anyway`,
+    {
+      hint:
+        plan.testOn === null || test?.task?.stoppedFor !== undefined
+          ? await spaceAdvice(context, original)
+          : undefined,
+    },
   );
+}
+
+/** The step that makes room for the test restore; undefined: the guest has no other old copy on that node. */
+async function spaceAdvice(context: OperationContext, original: Copy): Promise<string | undefined> {
+  const { guest, state } = context;
+  const observation = await observeGuestFresh(context, guest, { services: false, backups: false });
+  const others = copiesOf(guest, observation, state.read().containers[guest.name]).superseded.filter(
+    (copy) => nodeKey(copy) === nodeKey(original) && copy.vmid !== original.vmid,
+  );
+  const vmids = others.map(({ vmid }) => vmid).join(' ');
+  return others.length === 0
+    ? undefined
+    : `if you do not need the data of ${listed(others.map(guestLabel), Infinity)}, run \`proxwarden cleanup ${guest.name} --now --vmid ${vmids}\`, then repeat the failback`;
 }
 
 /** Returns a check that reports when the current copy's node has stopped responding. */
@@ -166,8 +187,8 @@ async function verifyArchive(
       everyMs: POLL_INTERVAL_MS,
       limitMs: mayWait ? Infinity : 0,
       read: async () => {
-        const listed = await listBackupsOf(context, original, storageOf(volid));
-        const archive = listed.find((backup) => backup.volid === volid);
+        const backups = await listBackupsOf(context, original, storageOf(volid));
+        const archive = backups.find((backup) => backup.volid === volid);
         limitMs = limitForSize(limitMs, archive?.size);
         return archive?.verification;
       },
@@ -202,7 +223,7 @@ async function restoreForTest(
     record.task?.vmid ??
     drillVmid(
       guest.vmid,
-      guests.map((listed) => listed.vmid),
+      guests.map((each) => each.vmid),
     );
   if (vmid === null) throw new FailedError('no vmid is free for a test copy');
   const copy = { cluster, node, vmid, ...storedKind(original) };

@@ -68,6 +68,7 @@ export async function withFreeSpaceWatch<T>(
     if (error.outcome === 'refused') await Promise.all(watches.map((watch) => watch.checkLog()));
     const watch = watches.find(({ stoppedFor }) => stoppedFor !== null);
     if (watch === undefined) throw error;
+    restore.task.stoppedFor = watch.storage;
     throw new StoppedForSpaceError(`the ${taskName(restore.task)} was stopped because ${watch.stoppedFor}`, {
       outcome: error.outcome,
       hint: `free space on ${watch.place()}`,
@@ -79,16 +80,16 @@ export async function withFreeSpaceWatch<T>(
 class FreeSpaceWatch {
   /** Why the restore was asked to stop; null: it was not. */
   stoppedFor: string | null = null;
+  readonly storage: string;
   readonly #context: OperationContext;
   readonly #restore: Restore;
-  readonly #storage: string;
   readonly #reported = new Set<'unread' | 'unstoppable' | 'full'>();
   #last: (StorageStatus & { readonly at: number }) | null = null;
 
   constructor(context: OperationContext, restore: Restore, storage: string) {
     this.#context = context;
     this.#restore = restore;
-    this.#storage = storage;
+    this.storage = storage;
   }
 
   /** Polls the storage until `signal` aborts. */
@@ -101,7 +102,7 @@ class FreeSpaceWatch {
         let pauseMs = RETRY_MS;
         try {
           const sentAt = clock.now();
-          pauseMs = await this.#judge(await api.storageStatus(task.node, this.#storage, { signal }), sentAt);
+          pauseMs = await this.#judge(await api.storageStatus(task.node, this.storage, { signal }), sentAt);
           readAt = clock.now() + pauseMs;
         } catch (error) {
           rethrowUnlessRequestFailed(error, signal);
@@ -156,7 +157,7 @@ class FreeSpaceWatch {
   /** Stops the task. That is idempotent, so a failed request is repeated after the next read. */
   async #stop(free: number): Promise<void> {
     const context = this.#context;
-    this.stoppedFor ??= `${this.#storage} had only ${formatSize(free)} free, and a full storage damages its other guests`;
+    this.stoppedFor ??= `${this.storage} had only ${formatSize(free)} free, and a full storage damages its other guests`;
     try {
       await stopTask(context, this.#restore.api, this.#restore);
     } catch (error) {
@@ -193,7 +194,7 @@ class FreeSpaceWatch {
   }
 
   place(): string {
-    return `${this.#storage} on ${this.#restore.task.node}`;
+    return `${this.storage} on ${this.#restore.task.node}`;
   }
 }
 
