@@ -1,6 +1,7 @@
 /** Decides how a rolled-back failover ends, and what the operator is advised to do next. */
 
 import { attemptNumber, stopAttemptsAdvice } from '../../decide/brakes/failure-policy.ts';
+import { repairOf } from '../../decide/brakes/repair.ts';
 import { repairAdvice, TRIES_BEFORE_ALERT } from '../../decide/gates/retry.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -53,21 +54,24 @@ export function revertedOutcome(
   // Without `next`, a failed step has its advice in its error, or in the alert of its sick node.
   const { repeats } = op.data;
   const needsAdvice = repeats === undefined || repeats.next !== undefined;
+  const next = repairAdvice(op.container, repairOf(op));
   if (action.mode === 'automatic' && needsAdvice && !isRepeated(context, 'source'))
-    return failedOutcome(context, 'source', `${text}; ${repairAdvice(op.container)}`);
+    return { ...failedOutcome(context, 'source', `${text}; ${next}`), next };
   if (cause instanceof ActionRequiredError) return failedOutcome(context, 'source', text);
   return { status: 'cancelled', text, ...nextStep(hintOf(cause) ?? adviceIfRepeated(context, action)) };
 }
 
-/** Returns advice for the owner once an automatic move from an online node has failed repeatedly. */
+/** Returns advice for the owner once a move from an online node has failed: a manual one, or an automatic one repeatedly. */
 function adviceIfRepeated(
   { op, state }: OperationContext,
   { mode, sourceAlive }: FailoverAction,
 ): string | null {
-  if (op.data.repeats !== undefined) return null;
+  if (op.data.repeats !== undefined || !sourceAlive || !isRollbackOfFailure(op)) return null;
+  const repair = repairAdvice(op.container, repairOf(op));
+  if (mode === 'by-hand') return repair;
   const tries = attemptNumber(state.read().containers[op.container]?.undone, op);
-  return mode === 'automatic' && sourceAlive && tries >= TRIES_BEFORE_ALERT && isRollbackOfFailure(op)
-    ? `${repairAdvice(op.container)}; ${stopAttemptsAdvice(op.container)}`
+  return mode === 'automatic' && tries >= TRIES_BEFORE_ALERT
+    ? `${repair}; ${stopAttemptsAdvice(op.container)}`
     : null;
 }
 

@@ -94,11 +94,24 @@ export async function readUnpackedSizes(
   }
 }
 
+/**
+ * No real restore has been compared with the log of a backup to a backup server, which finds zeros only in whole chunks.
+ * So only this share of its figure counts as known.
+ */
+const SERVER_SHARE = 0.8;
+
 /** By vmid. A backup server states no size after compression, which is then 0. */
 function unpackedSizesIn(results: readonly LastBackupResult[]): UnpackedSizes['guests'] {
   return Object.fromEntries(
     results.flatMap(({ vmid, bytes, unpacked }) =>
-      unpacked === undefined ? [] : [[vmid, { bytes: unpacked.bytes, packed: bytes ?? 0 }]],
+      unpacked === undefined
+        ? []
+        : [
+            [
+              vmid,
+              { bytes: Math.round(unpacked.bytes * (bytes === null ? SERVER_SHARE : 1)), packed: bytes ?? 0 },
+            ],
+          ],
     ),
   );
 }

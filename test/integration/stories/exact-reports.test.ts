@@ -88,3 +88,12 @@ story('the title names the two of three nodes that have failed', { nodes: 3 }, a
     ['pve1 and pve2 are unreachable'],
   );
 });
+
+story('the step of a failed manual move names its cause', {}, async (play) => {
+  await play.owner.type('proxwarden maintenance web --for 1h');
+  play.breakService('pve1');
+  play.trouble('start', 30);
+  await play.minutes(5);
+  const { output } = await play.run('failover web');
+  assert.match(output, /→ fix the cause on pve2 \(vzstart of CT 1000101 .*QEMU exited with code 1\)/);
+});

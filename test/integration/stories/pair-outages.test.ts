@@ -83,3 +83,18 @@ story(
     assert.match(play.stage.log.text(), /pve2:# +qm destroy 10000101/);
   },
 );
+
+story(
+  'a restore that does not fit is repeated only once',
+  { ...PAIR, isVm: true, gigabytes: 40, room: 0.3 },
+  async (play) => {
+    const received = play.listen();
+    play.breakService('pve1');
+    await play.minutes(60);
+    assert.equal(
+      play.stage.labs.calls.filter((call) => /^POST \S*\/qemu vmid=10000101/.test(call)).length,
+      2,
+    );
+    assert.ok(received().some(({ text }) => text.startsWith('→ Free space on local-lvm on pve2')));
+  },
+);
