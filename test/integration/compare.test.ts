@@ -31,8 +31,8 @@ test('a worse story exits with 1, and shows both timelines and its faults', { sk
   assert.match(stdout, /^1 with a fault, 0 before$/m);
 });
 
-/** One for each setup, and one with `autoRestart`. */
-for (const seed of [8, 18, 29, 10, 6, 87, 3001])
+/** One for each setup, one with `autoRestart`, and one whose failback lacks the space for its test restore. */
+for (const seed of [8, 18, 29, 10, 6, 87, 3001, 73])
   test(`the story of seed ${seed} has no fault`, async () => {
     const player = new Player(storyOf(seed));
     const { violations } = await player.play();

@@ -130,6 +130,19 @@ INFO: Finished Backup of VM 201 (00:00:24)`;
   assert.deepEqual([bytes, unpacked?.bytes], [2 ** 29, 2 ** 30]);
 });
 
+test("an incremental backup to a backup server says nothing about a VM's data", () => {
+  const sizeAfter = (line: string): number | undefined =>
+    parseBackupResults('pve1', [
+      'INFO: Starting Backup of VM 201 (qemu)',
+      "INFO: creating Proxmox Backup Server archive 'vm/201/2026-11-22T12:00:00Z'",
+      line,
+      'INFO: transferred 1.00 GiB in 23 seconds (44.5 MiB/s)',
+      'INFO: Finished Backup of VM 201 (00:00:24)',
+    ])[0]?.unpacked?.bytes;
+  const incremental = 'INFO: using fast incremental mode (dirty-bitmap), 1.0 GiB dirty of 32.0 GiB total';
+  assert.deepEqual(['', incremental].map(sizeAfter), [2 ** 30, undefined]);
+});
+
 async function steps(plant: (setup: DoctorSetup) => void): Promise<DoctorFinding[]> {
   const { diagnosis } = await runDoctor(plant);
   return diagnosis.findings.filter(({ id }) => id === 'backup-more-often');

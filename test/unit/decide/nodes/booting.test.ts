@@ -162,3 +162,16 @@ for (const [what, kind, w] of services)
     const decision = w.decides();
     assert.equal(decision.kind, kind, decision.why);
   });
+
+test('a node that reports no uptime yet counts as booting only just after its return', () => {
+  const isBooting = (returnedAgo: number): boolean =>
+    up(0, 30)
+      .but(untouched())
+      .but((w) => {
+        w.node('pve1').uptimeSeconds = null;
+        w.state.returned = { 'home/pve1': { at: NOW - returnedAgo * MINUTE } };
+      })
+      .decides()
+      .gates.some(({ gate }) => gate === 'boot');
+  assert.deepEqual([0, 3].map(isBooting), [true, false]);
+});
