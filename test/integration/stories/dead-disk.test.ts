@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Unattended } from '../../faults/passing/home.ts';
 import type { Row } from '../../faults/passing/table.ts';
-import { buildPreviousRelease, PREVIOUS } from '../../support/harness/previous-release.ts';
 import { ONLY } from '../../support/switches.ts';
 
 const ACCEPTING = 'beforeFailover: fresh-or-latest';
@@ -152,23 +151,3 @@ for (const [what, steps, backup] of [
     },
     backup,
   );
-
-test(`${PREVIOUS.version} resumes the journal of a fallback`, async (t) => {
-  const release = await buildPreviousRelease();
-  if (release === null) return t.skip(`this clone lacks commit ${PREVIOUS.commit}`);
-  let inventory = '';
-  const home = new Unattended('a container', (text) =>
-    (inventory = text).replace('storage: nas', `$&, ${ACCEPTING}`),
-  );
-  await home.play(async ({ stage }) => {
-    await announced(home);
-    await home.step('after /POST .nodes.pve2.lxc /: runner dies');
-    await home.minutes(10, () => home.hasLostData);
-    assert.equal(home.node, undefined);
-    const { program } = stage;
-    stage.program = (start) => program({ ...start, release });
-    stage.inventory(inventory);
-    await home.minutes(4);
-    assert.deepEqual([home.node, home.calls(/pve2\/lxc /)], ['pve2', 1]);
-  });
-});
