@@ -50,6 +50,8 @@ export interface Copies {
   readonly problems: readonly string[];
   /** The step that one of `problems` advises, if any does. */
   readonly next?: string | undefined;
+  /** For each of `problems` that is a guest in the middle of its restore: its cluster. */
+  readonly partialIn?: readonly string[];
   /** Those of `problems` that only lack a response: a guest that may be a later copy can't be read. */
   readonly unread: readonly string[];
   /** Set if only an operator can tell which guest is the protected one. `problems` has its text too. */
@@ -116,12 +118,14 @@ export function copiesOf(
   const [oldNode] = moves.some((move) => move !== null) ? silentOldNodes(guest, observation) : [];
   const steps: string[] = [];
   const unread: string[] = [];
+  const partialIn: string[] = [];
   for (const view of viewsOf(guest, observation, cached)) {
     const unreadable = unreadableConfigProblems(guest, view, { observation, found, known, type });
     unread.push(...unreadable);
     const strays = missingLineageProblems(subject, view, found, { makers, type });
     problems.push(...unreadable, ...strays.map(({ text }) => text));
     steps.push(...strays.map(({ next }) => next));
+    partialIn.push(...strays.flatMap(({ isPartial }) => (isPartial === true ? view.cluster : [])));
   }
   const home = observation.clusters[guest.cluster];
   problems.push(...sameVmidProblems(guest, home, known, { type, taken: ownVmid.isAccountedFor }));
@@ -133,7 +137,7 @@ export function copiesOf(
     kept,
     unread,
     ...(oldNode === undefined ? {} : { oldNode }),
-    ...(steps.length === 0 ? {} : { next: steps[0] }),
+    ...(steps.length === 0 ? {} : { next: steps[0], partialIn }),
   });
   if (!isMissing || copies.unsettled !== undefined) return copies;
   const missing = `${guest.name} was last seen as ${copyName(known, guest.cluster)}, but that copy is no longer in the cluster; if it was removed intentionally, run \`proxwarden ack ${guest.name} --forget-copy\``;

@@ -3,12 +3,14 @@
 import type { Copies } from './find-copies.ts';
 
 /** The problems of `copies`, and the operator's next step. */
-export function problemAdvice({ problems, unread, unsettled, oldNode }: Copies): {
+export function problemAdvice({ problems, unread, unsettled, oldNode, next, partialIn = [] }: Copies): {
   text: string;
   fix: string;
 } {
   if (unsettled !== undefined) return { text: unsettled.text, fix: unsettled.next };
   if (oldNode !== undefined) return { text: problems.join('; '), fix: `bring ${oldNode.node} back online` };
+  if (next !== undefined && partialIn.length === problems.length)
+    return { text: problems.join('; '), fix: next };
   return {
     text: problems.join('; '),
     fix:

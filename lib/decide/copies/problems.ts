@@ -160,7 +160,7 @@ export function missingLineageProblems(
   view: ClusterView,
   found: readonly Copy[],
   { makers, type: ours }: { readonly makers: boolean; readonly type: GuestKind },
-): { readonly text: string; readonly next: string }[] {
+): { readonly text: string; readonly next: string; readonly isPartial?: true }[] {
   const { guest, observation } = subject;
   const { cluster } = view;
   const home = cluster === guest.cluster;
@@ -184,6 +184,7 @@ export function missingLineageProblems(
         : {
             text: `${label} is being created on ${node}, possibly by another ProxWarden host; ${next}`,
             next,
+            isPartial: true,
           };
     }
     // In another cluster any guest may have the original's vmid, so only the MAC addresses identify a copy.
