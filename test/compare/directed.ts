@@ -44,10 +44,10 @@ export class Play extends TimedHome {
   }
 
   trouble(kind: Trouble['kind'], minutes: number, more: Partial<Trouble> = {}): void {
-    const trouble = { kind, from: 0, minutes, isLate: false, isInEachOutage: false, ...more };
     const where = kind === 'backup' ? 'all' : 'others';
+    const trouble = { kind, from: 0, minutes, isLate: false, isInEachOutage: false, where, ...more } as const;
     const fire = arm(`each ${kind} fails`);
-    disturb(this, { trouble: { ...trouble, where }, source: 'pve1', gigabytes: this.#gigabytes, fire });
+    disturb(this, { trouble, source: 'pve1', gigabytes: this.#gigabytes, fire });
   }
 
   async minutes(count: number, isDone = (): boolean => false): Promise<void> {
@@ -77,7 +77,7 @@ export class Play extends TimedHome {
     };
   }
 
-  edit(path: readonly string[], value: unknown): void {
+  edit(path: readonly (string | number)[], value: unknown): void {
     const file = join(this.stage.folder, 'inventory', 'home.yaml');
     const inventory = parseDocument(readFileSync(file, 'utf8'));
     inventory.setIn(path, value);

@@ -16,6 +16,8 @@ import type { Change } from './transcript.ts';
 
 export type Layout = Pick<Story, 'setup' | 'nodes' | 'isVm' | 'gigabytes' | 'room'> &
   Partial<Pick<Story, 'stopSeconds' | 'guests' | 'consent'>> & {
+    /** The speed of backups and restores. */
+    readonly mibPerSecond?: number;
     /** Further lines of the guest's config. */
     readonly config?: Readonly<Record<string, string>>;
   };
@@ -72,7 +74,7 @@ function worldOf(layout: Layout): WorldFile {
     rootLogin: usesInit({ setup }),
     drills: setup === 'standby',
     scheduler: 'quiet',
-    throughputMiB: MIB_PER_S,
+    throughputMiB: layout.mibPerSecond ?? MIB_PER_S,
     storages: [
       { id: 'local', content: ['iso', 'backup'], sizeMiB: 900_000 },
       { id: 'local-lvm', type: 'lvmthin', content: ['rootdir', 'images'], sizeMiB: poolMiB },

@@ -50,13 +50,13 @@ export function revertedOutcome(
   // A copy whose node failed is no evidence that the checks are wrong.
   const unverified = stepsAt(op, 'verify').filter(({ status }) => status === 'failed');
   if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)
-    return failedOutcome(context, 'checks', `${text}; ${failedChecksAdvice(context, action)}`);
+    return failedOutcome(context, 'checks', text, failedChecksAdvice(context, action));
   // Without `next`, a failed step has its advice in its error, or in the alert of its sick node.
   const { repeats } = op.data;
   const needsAdvice = repeats === undefined || repeats.next !== undefined;
   const next = repairAdvice(op.container, repairOf(op));
   if (action.mode === 'automatic' && needsAdvice && !isRepeated(context, 'source'))
-    return { ...failedOutcome(context, 'source', `${text}; ${next}`), next };
+    return failedOutcome(context, 'source', text, next);
   if (cause instanceof ActionRequiredError) return failedOutcome(context, 'source', text);
   return { status: 'cancelled', text, ...nextStep(hintOf(cause) ?? adviceIfRepeated(context, action)) };
 }

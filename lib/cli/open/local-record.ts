@@ -30,7 +30,8 @@ import { hasEarlierFormat, openState, type StateStore } from '../../state/store.
 import { localCopyOf } from '../../system/shared-files.ts';
 import type { Notice } from '../../tell/notify/facts/notices.ts';
 import type { Notifier } from '../../tell/notify/notifier.ts';
-import { openOutbox, usableOutbox, type OutboxEntry } from '../../tell/notify/queue/outbox.ts';
+import { openOutbox, usableOutbox } from '../../tell/notify/queue/outbox.ts';
+import type { OutboxEntry } from '../../tell/notify/queue/queue.ts';
 import { asPast } from '../../tell/notify/wording/at-delivery.ts';
 import { fileExists, isOnClusterFs, settleReplacements } from '../../util/cluster-files.ts';
 import { createDirectory } from '../../util/directory.ts';

@@ -15,16 +15,19 @@ import { CLUSTER_LOG, logTitle } from './channels/cluster-log.ts';
 import { deliver, type DeliverRuntime } from './channels/deliver.ts';
 import { isMailQueued, isResendDue, MailQueuedError, severityOf } from './channels/proxmox.ts';
 import { unlessFlapping } from './conditions/flapping.ts';
-import { unlessConfirmed } from './conditions/node-down.ts';
 import { unlessAllClearFollows } from './conditions/pause-alerts.ts';
 import { withHost, type Button, type Message } from './facts/message.ts';
-import type { Holds, Notice } from './facts/notices.ts';
+import type { Notice } from './facts/notices.ts';
 import type { Progress } from './facts/progress.ts';
-import { awaitsOthers, isEventOpen, isProgram } from './queue/bundling.ts';
-import type { OutboxEntry, OutboxStore } from './queue/outbox.ts';
+import { isProgram, type Incidents } from './incidents/incident.ts';
+import { promisedTimes, quotedSteps, recordMessage } from './incidents/news.ts';
+import type { Findings } from './incidents/standing.ts';
+import { awaitsOthers, isEventOpen } from './queue/bundling.ts';
+import type { OutboxStore } from './queue/outbox.ts';
+import type { OutboxEntry } from './queue/queue.ts';
 import { openAlerts, unlessChoiceIsOpen } from './wording/action-required.ts';
 import { atDelivery } from './wording/at-delivery.ts';
-import { composeMessage } from './wording/compose.ts';
+import { composeMessage, type OpenAlert } from './wording/compose.ts';
 import { withoutEndedWarnings, withoutLogDetails } from './wording/for-people.ts';
 
 const TEXT_MAX = 2000;
@@ -32,7 +35,10 @@ const TEXT_MAX = 2000;
 type ButtonSource = (target: NotifyTarget, notices: readonly Notice[]) => readonly Button[];
 
 export interface Notifier {
-  /** Queues notices durably. Never throws, because a notification problem must not stop a failover. */
+  /**
+   * Queues notices durably. Those for `only` one target bypass the incidents. Never throws, because a notification
+   * problem must not stop a failover.
+   */
   add(notices: readonly Notice[], only?: NotifyTarget): void;
   /** Sets the source of buttons. It is called for each delivery, so that no queued message contains a code. */
   useButtons(source: ButtonSource): void;
@@ -42,8 +48,10 @@ export interface Notifier {
   flush(signal?: AbortSignal): Promise<void>;
   /** Whether a notice of the last minute has yet to be sent, which the next full run may do. */
   hasNews(): boolean;
-  /** A notice that is about to be sent holds until then. */
-  holds(): Holds;
+  /** Updates the incidents with the conditions that a poll has found. */
+  review(findings: Findings): void;
+  /** By guest: until when the last message holds that has asked for nothing. One that is about to be sent holds until then. */
+  promisedTimes(): Record<string, number>;
   /** The queued notices whose last delivery has failed. */
   undelivered(): readonly Notice[];
   /** Whether one of them is still urgent. Beside other targets, `proxmox` does not count: many homes cannot send mail. */
@@ -59,6 +67,8 @@ export interface NotifierDeps {
   readonly host?: string | undefined;
   /** Every node has ProxWarden, so a command works on any of them. */
   readonly runsOnAllNodes?: boolean;
+  /** A node without quorum sends one alert for all guests, and no operation makes progress there. */
+  readonly isIsolated?: boolean;
   /** Reads the present. Without it, notices are sent at once, and as they were queued. */
   readonly progress?: () => Progress;
   readonly runtime: DeliverRuntime & Pick<Runtime, 'clock' | 'runner'>;
@@ -69,6 +79,7 @@ export function createNotifier({
   outbox,
   host,
   runsOnAllNodes,
+  isIsolated = false,
   progress,
   runtime,
 }: NotifierDeps): Notifier {
@@ -84,8 +95,11 @@ export function createNotifier({
 
   const ownHost = (): string => (runtime.runner?.self ?? thisProcess()).host;
 
+  const readProgress = (): Progress | undefined => tolerate(() => progress?.());
+  const readForIncidents = (): Progress | undefined => (isIsolated ? undefined : readProgress());
+
   function asOfNow(queued: readonly Notice[]): readonly Notice[] {
-    const present = tolerate(() => progress?.());
+    const present = readProgress();
     return present === undefined ? queued : atDelivery(queued, present).map(sanitize);
   }
 
@@ -94,10 +108,8 @@ export function createNotifier({
   }
 
   function messageFor(target: NotifyTarget, notices: readonly Notice[]): Message {
-    const present = tolerate(() => progress?.());
-    const queued = present === undefined ? [] : expectedArrivals(present.running, present.state).keys();
-    const busy = new Set([...(present?.running.map(({ container }) => container) ?? []), ...queued]);
-    const open = present === undefined ? [] : openAlerts(present.state, busy);
+    const present = readProgress();
+    const open = present === undefined ? [] : openSteps(target, notices, present);
     // A notice is news to a target that does not get the one that it follows.
     const own = notices.map((notice) =>
       notice.follows === undefined || target.topics.includes(notice.follows)
@@ -109,6 +121,13 @@ export function createNotifier({
     if (target.via.kind === 'proxmox') return { ...message, severity: severityOf(notices) };
     const buttons = tolerate(() => buttonsFor(target, notices)) ?? [];
     return buttons.length === 0 ? message : { ...message, buttons };
+  }
+
+  function openSteps(target: NotifyTarget, notices: readonly Notice[], present: Progress): OpenAlert[] {
+    const { state, running } = present;
+    const busy = [...running.map(({ container }) => container), ...expectedArrivals(running, state).keys()];
+    const quoted = quotedSteps(tolerate(() => outbox.incidents()) ?? {}, target, notices, present);
+    return openAlerts(state, new Set(busy), quoted);
   }
 
   /** An alert matters more than its button or its bundling, so their errors are only reported. */
@@ -134,7 +153,12 @@ export function createNotifier({
 
   async function flushNow(members: readonly NotifyTarget[], signal: AbortSignal | undefined): Promise<void> {
     if (members.length === 0) return;
-    const due = outbox.take(targets, openEvents(), members, ownHost());
+    const due = outbox.take(targets, {
+      isOpen: openEvents(),
+      only: members,
+      host: ownHost(),
+      progress: readForIncidents,
+    });
     await Promise.all(
       members.map(async (target) => {
         const own = due.filter((entry) => entry.target === target.name);
@@ -160,22 +184,18 @@ export function createNotifier({
     // A notice that has joined since may be an alarm, which needs the message's own title and buttons.
     const isRetry = entries.every((entry) => entry.delivered !== undefined);
     const delivered = new Set(isRetry ? first?.delivered : []);
-    let holds: Holds | undefined;
     try {
+      const current = asOfNow(news);
       if (target === CLUSTER_LOG)
-        failures.push(
-          ...(await logTitle(composeMessage(asOfNow(news), runtime.clock.now()), runtime, signal)),
-        );
-      else if (mailedAt === undefined) {
-        const message = messageFor(target, asOfNow(news));
+        failures.push(...(await logTitle(composeMessage(current, runtime.clock.now()), runtime, signal)));
+      else if (mailedAt === undefined)
         await waitingFor(
           `${target.name} to accept a notification`,
-          deliver(target, message, runtime, signal, delivered),
+          deliver(target, messageFor(target, current), runtime, signal, delivered),
         );
-        ({ holds } = message);
-      } else if (await isMailQueued(mailedAt, runtime, signal))
+      else if (await isMailQueued(mailedAt, runtime, signal))
         throw new MailQueuedError(mailedAt, first?.failedBesideMail);
-      outbox.settle(entries, null, { holds });
+      outbox.settle(entries, null, {}, (incidents) => record(incidents, target, current));
     } catch (error) {
       const why = messageOf(error);
       failures.push(why);
@@ -189,19 +209,25 @@ export function createNotifier({
     }
   }
 
+  function record(incidents: Incidents, target: NotifyTarget, notices: readonly Notice[]): void {
+    const present = readForIncidents();
+    if (present !== undefined) recordMessage(incidents, target, notices, present);
+  }
+
   function put(notices: readonly Notice[], recipients: () => readonly NotifyTarget[]): void {
     if (targets.length === 0 || notices.length === 0) return;
-    const readState = (): State | undefined => tolerate(() => progress?.().state);
+    const readState = (): State | undefined => readProgress()?.state;
     const clean = notices.map((notice) =>
       sanitize(
-        [unlessFlapping, unlessAllClearFollows, unlessConfirmed, unlessChoiceIsOpen].reduce(
+        [unlessFlapping, unlessAllClearFollows, unlessChoiceIsOpen].reduce(
           (each, rule) => rule(each, readState),
           notice,
         ),
       ),
     );
     try {
-      outbox.add(clean, recipients());
+      const to = recipients();
+      outbox.add(clean, to, to === targets ? readForIncidents : undefined);
     } catch (error) {
       failures.push(`cannot queue the notification "${clean[0]?.title ?? ''}": ${messageOf(error)}`);
     }
@@ -223,13 +249,16 @@ export function createNotifier({
       tolerate(() => outbox.waiting())?.some(
         ({ failure, notice }) => failure === null && Math.abs(runtime.clock.now() - notice.at) < MINUTE_MS,
       ) === true,
-    holds() {
-      const sent = tolerate(() => outbox.holds()) ?? {};
+    review(findings) {
+      const asking = findings.asking.map(sanitize);
+      if (targets.length > 0)
+        tolerate(() => outbox.review({ ...findings, asking }, targets, readForIncidents));
+    },
+    promisedTimes() {
       const queued = (tolerate(() => outbox.waiting()) ?? []).flatMap(({ failure, notice: { container } }) =>
-        failure === null && container !== null ? container : [],
+        failure === null && container !== null ? [[container, Infinity] as const] : [],
       );
-      const held = queued.map((guest) => [guest, { at: sent[guest]?.at ?? 0, until: Infinity }] as const);
-      return { ...sent, ...Object.fromEntries(held) };
+      return { ...promisedTimes(tolerate(() => outbox.incidents()) ?? {}), ...Object.fromEntries(queued) };
     },
     undelivered: () => failedEntries().map(({ notice }) => notice),
     hasStuckAlert() {

@@ -7,7 +7,7 @@ import { foreignText } from '../../../util/text.ts';
 import type { Kind } from '../facts/catalogue.ts';
 import type { Message } from '../facts/message.ts';
 import type { Notice } from '../facts/notices.ts';
-import type { OutboxEntry } from '../queue/outbox.ts';
+import type { OutboxEntry } from '../queue/queue.ts';
 import { mailOf } from './mail.ts';
 
 type ProxmoxRuntime = Pick<Runtime, 'clock' | 'exec' | 'mail'>;

@@ -21,7 +21,7 @@ import type { Operation } from '../../../model/operation.ts';
 import { nextStep } from '../../../model/remedy.ts';
 import { listed } from '../../../util/text.ts';
 import { DAY_MS, WEEK_MS } from '../../../util/units.ts';
-import { type Alert, type Holds } from '../facts/notices.ts';
+import type { Alert } from '../facts/notices.ts';
 import { withDowntime } from './downtime-alerts.ts';
 import { duplicateAlerts } from './duplicate-alerts.ts';
 import { guestAlerts } from './guest-alerts.ts';
@@ -36,14 +36,15 @@ import { watchdogAlerts } from './watchdog-alerts.ts';
 
 /**
  * The alerts of a full run at `now`. A guest that is down keeps one alert even if the obstacle changes: the text names
- * the current obstacle, and the reminders continue. Only another step is news (news.ts).
+ * the current obstacle, and the reminders continue. Its incident reports another step. `promised`: by guest, until
+ * when its last message holds.
  */
 export function alertsOf(
   result: RunResult,
   inventory: Inventory,
   now: number,
   running: readonly Operation[] = [],
-  holds: Holds = {},
+  promised: Readonly<Record<string, number>> = {},
 ): Alert[] {
   const alerts = [
     ...guestAlerts(result, inventory, running, now),
@@ -65,7 +66,7 @@ export function alertsOf(
     ...tightDiskAlerts(result, inventory, now),
     ...jobAlerts(result, inventory, running, now),
   ];
-  const all = withDowntime(alerts, result, { inventory, running, now, holds });
+  const all = withDowntime(alerts, result, { inventory, running, now, promised });
   return withUnverified(withSilentProcesses(all, result), result);
 }
 

@@ -19,15 +19,15 @@ import type { Operation } from '../../../model/operation.ts';
 import { nextStep } from '../../../model/remedy.ts';
 import { sentOf } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
-import { operationLabel, stepLabel } from '../../../model/step-names.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import type { Kind } from '../facts/catalogue.ts';
-import { commandsIn } from '../facts/items.ts';
-import { HOLD_MS, type Alert, type Holds } from '../facts/notices.ts';
+import { stepOf } from '../facts/items.ts';
+import { HOLD_MS, type Alert } from '../facts/notices.ts';
+import { progressText } from '../facts/progress.ts';
 import { withLastingOutages } from './flapping.ts';
-import { partsOfStep } from './news.ts';
+import { failedNodeOf } from './node-down.ts';
 import { isQuorumUnknown, QUORUM_ALERT_DELAY_MS, UNKNOWN_QUORUM_DELAY_MS } from './visibility-alerts.ts';
 
 /** The wait after the grace period. With one run per minute, the alert then arrives within five minutes. */
@@ -39,7 +39,7 @@ interface Present {
   readonly inventory: Inventory;
   readonly running: readonly Operation[];
   readonly now: number;
-  readonly holds: Holds;
+  readonly promised: Readonly<Record<string, number>>;
 }
 
 /**
@@ -64,6 +64,7 @@ export function withDowntime(alerts: readonly Alert[], result: RunResult, presen
       about: { kind },
       text,
       next,
+      ...(kind === 'unprotected' ? {} : { step: stepOf({ next }, kind) }),
     });
     const hasAlert = alerts.some(({ key }) => key === `container ${container}`);
     // An old copy that runs in its place has an alert with other advice.
@@ -76,6 +77,8 @@ export function withDowntime(alerts: readonly Alert[], result: RunResult, presen
     if (firstFailureAt === null) return [];
     const dueAt = graceEnd(guest, current?.cluster ?? guest.cluster, firstFailureAt, state) + PATIENCE_MS;
     const isOverdue = now >= dueAt;
+    if (op !== undefined && visibility !== undefined && verdict.kind === 'inconclusive')
+      unseen.set(container, isOverdue);
     // An operation that has to wait has its own alert.
     if (op !== undefined)
       return isOverdue && !hasAlert && isBehindSchedule(op, firstFailureAt, now)
@@ -85,10 +88,7 @@ export function withDowntime(alerts: readonly Alert[], result: RunResult, presen
       return overdueAlert(decision, dueAt - PATIENCE_MS, alerts, result, present);
     if (verdict.kind !== 'inconclusive' || record.stoppedByHand !== null) return [];
     // The failure may be older than the doubt: one poll is slow, or all guests of a node are still booting.
-    const node = observation.clusters[current?.cluster ?? '']?.nodes.find(
-      ({ name }) => name === current?.node,
-    );
-    const bootedAt = now - (node?.uptimeSeconds ?? Infinity) * 1000;
+    const bootedAt = now - uptimeMs(observation, decision);
     if (visibility !== undefined) {
       unseen.set(container, isOverdue && now >= bootedAt + PATIENCE_MS);
       return [];
@@ -116,6 +116,11 @@ export function withDowntime(alerts: readonly Alert[], result: RunResult, presen
   return withLastingOutages(all, state, now);
 }
 
+function uptimeMs({ clusters }: RunResult['observation'], { current }: Decision): number {
+  const node = clusters[current?.cluster ?? '']?.nodes.find(({ name }) => name === current?.node);
+  return (node?.uptimeSeconds ?? Infinity) * 1000;
+}
+
 /**
  * The net beneath all other alerts of an outage, which needs no knowledge of the obstacle: nothing works on the guest,
  * no alert asks for a step, and the last message no longer holds. `graceEndedAt` stands for that message if none was sent.
@@ -125,7 +130,7 @@ function overdueAlert(
   graceEndedAt: number,
   alerts: readonly Alert[],
   { state, outcomes }: RunResult,
-  { inventory, running, now, holds }: Present,
+  { inventory, running, now, promised }: Present,
 ): Alert[] {
   const { container, kind } = decision;
   if (inventory.guests[container]?.mode !== 'protect') return [];
@@ -137,7 +142,7 @@ function overdueAlert(
       : (need?.dormantAt ?? (need?.dormant === true ? 0 : now));
   });
   const waitsSince = Math.max(graceEndedAt, state.containers[container]?.ackedAt ?? 0, ...ends);
-  if (now < Math.max(waitsSince + HOLD_MS, getOwn(holds, container)?.until ?? 0)) return [];
+  if (now < Math.max(waitsSince + HOLD_MS, getOwn(promised, container) ?? 0)) return [];
   const isAtWork =
     (kind !== 'wait' && kind !== 'blocked') ||
     isQueued(decision) ||
@@ -146,7 +151,7 @@ function overdueAlert(
   const isAsked = alerts.some((each) =>
     each.key === 'sight'
       ? each.about?.guests?.includes(container)
-      : each.container === container && each.isAboutOutage,
+      : each.container === container && each.step !== undefined,
   );
   if (isAtWork || isAsked) return [];
   const step = nextStep(
@@ -159,7 +164,7 @@ function overdueAlert(
       about: { kind: 'still-down' },
       text: reasonOf(decision),
       ...step,
-      parts: partsOfStep(step.next, state.containers[container]),
+      step: stepOf(step, stoppingGate(decision)?.gate ?? 'overdue'),
     },
   ];
 }
@@ -183,18 +188,19 @@ function graceEnd(guest: ProtectedGuest, cluster: string, failedAt: number, { no
 /** An operation makes no progress while its cluster is out of sight, so the step is then that of `visibility`. */
 function lateOperationAlert(op: Operation, visibility: Alert | undefined, now: number): Alert {
   const { container } = op;
-  const step = stepLabel(op.steps.at(-1)?.name ?? 'starting');
   const { next, remedies = [] } = visibility ?? {};
+  const step = nextStep(
+    next === undefined
+      ? `wait; to follow the progress, run \`proxwarden history ${container}\``
+      : { text: next, remedies },
+  );
   return {
     key: `down ${container}`,
     container,
     about: { kind: 'still-down' },
-    text: `its ${operationLabel(op)} is at the step "${step}"${remainingText(op, now)}`,
-    ...nextStep(
-      next === undefined
-        ? `wait; to follow the progress, run \`proxwarden history ${container}\``
-        : { text: next, remedies },
-    ),
+    text: `${progressText(op)}${remainingText(op, now)}`,
+    ...step,
+    step: stepOf(step, 'sight'),
   };
 }
 
@@ -202,7 +208,7 @@ function lateOperationAlert(op: Operation, visibility: Alert | undefined, now: n
 function namingGuests(
   visibility: Alert,
   unseen: ReadonlyMap<string, boolean>,
-  { needs, containers }: State,
+  { needs }: State,
   earlyMs: number,
 ): Alert {
   const known = needs[visibility.key];
@@ -210,13 +216,13 @@ function namingGuests(
   const names = [...unseen].flatMap(([name, isOverdue]) =>
     isOverdue || !isSent || known.parts?.includes(name) === true ? [name] : [],
   );
-  const { next = '' } = visibility;
-  const isOutage = Object.values(containers).some(({ firstFailureAt }) => firstFailureAt !== null);
-  const steps = isOutage && commandsIn(next).length > 0 ? partsOfStep(next, undefined) : [];
+  const { about, next } = visibility;
+  const isOutage = next !== undefined && names.length + (about?.guests?.length ?? 0) > 0;
   const untitled = names.filter((name) => visibility.about?.guests?.includes(name) !== true);
   return {
     ...visibility,
-    parts: [...(visibility.parts ?? []), ...names, ...steps],
+    parts: [...(visibility.parts ?? []), ...names],
+    ...(isOutage ? { step: stepOf(visibility, 'sight', { failedNode: failedNodeOf(about) }) } : {}),
     ...(names.length === 0 ? {} : { follows: undefined }),
     ...(untitled.length === 0
       ? {}

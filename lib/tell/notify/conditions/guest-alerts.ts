@@ -22,15 +22,25 @@ import { nextStep } from '../../../model/remedy.ts';
 import type { Situation } from '../../../model/situation.ts';
 import type { GuestState, State } from '../../../model/state/state.ts';
 import { addTo } from '../../../util/lists.ts';
+import type { Kind } from '../facts/catalogue.ts';
+import { stepOf } from '../facts/items.ts';
 import { splitOffStep, worded, type Alert } from '../facts/notices.ts';
-import { newsOfStep } from './news.ts';
-import { leftBehind, nodeDownAlert, oldBackupButton, silentPeerAlert, withFailedNode } from './node-down.ts';
+import {
+  failedNodeOf,
+  nodeDownAlert,
+  oldBackupButton,
+  silentPeerAlert,
+  withFailedNode,
+} from './node-down.ts';
 import { ALERT_DELAY_MS } from './visibility-alerts.ts';
 
 /** How long a guest's move may wait for another backup before an alert is sent. */
 const BUSY_ALERT_DELAY_MS = 300_000;
 /** How long advice for several guests waits for their restarts. Their outage has been reported by then. */
 const RESTARTS_ALERT_DELAY_MS = 600_000;
+
+/** These come before any other obstacle. */
+const CHOICES = new Set<Kind | undefined>(['runs-twice', 'two-versions']);
 
 /** Why a guest is not protected, and the operator's next step. */
 type AlertReason = Pick<
@@ -45,7 +55,11 @@ type AlertReason = Pick<
   | 'isHarmless'
   | 'title'
   | 'about'
->;
+> & {
+  /** What identifies its step beside the commands: the failed gate, and the nodes that lack something. */
+  readonly cause?: string | undefined;
+  readonly nodes?: readonly string[] | undefined;
+};
 
 type Reasons = Map<string, AlertReason[]>;
 
@@ -63,7 +77,8 @@ export function guestAlerts(
   for (const name of guestsInErrorState(state, result.decisions))
     if (state.containers[name]?.down !== true) stuck.delete(name);
   // An operator's command may be at work despite the error state.
-  for (const { container, deferred } of running) if (deferred === undefined) stuck.delete(container);
+  for (const { container, deferred, action } of running)
+    if (deferred === undefined && action !== null) stuck.delete(container);
   for (const finding of findings.filter(({ isDuplicate, later }) => isDuplicate !== true && later !== true)) {
     const [own, others] = [findingReason(finding, state), reasons.get(finding.container) ?? []];
     const isFirst = finding.runsTwice === true || finding.isChoice === true;
@@ -98,7 +113,7 @@ function obstacles(
   const reasons: Reasons = new Map();
   for (const name of off)
     addTo(reasons, name, {
-      ...(ofNode.get(name) ?? errorStateReason(name, state.containers[name]?.error ?? null)),
+      ...(ofNode.get(name) ?? errorStateReason(name, state.containers[name])),
       ...(ofNode.has(name) ? {} : aboutUnprotected(state, name)),
     });
   for (const decision of decisions)
@@ -175,21 +190,29 @@ function findingReason(finding: ReconcileFinding, state: State): AlertReason {
 
 /** Joins a guest's reasons, of which the first words the title. `isStuck`: one of them prevents its recovery. */
 function alertOf(
-  { state, decisions, observation }: RunResult,
+  { state, decisions }: RunResult,
   container: string,
   all: readonly AlertReason[],
   isStuck: boolean,
 ): Alert {
   const key = `container ${container}` as const;
-  const record = state.containers[container];
-  const { down = false, verdict, lastHealthyAt } = record ?? {};
-  const { next, remedies = [] } = all.find((why) => why.next !== undefined) ?? {};
+  const { down = false, verdict, lastHealthyAt } = state.containers[container] ?? {};
+  const { next, remedies = [], cause = '', nodes = [] } = all.find((why) => why.next !== undefined) ?? {};
   const isFailing = decisions.every(
     (each) => each.container !== container || each.verdict.kind !== 'healthy',
   );
-  // A step about a leftover is no news in an outage, and neither is the owner's own pause.
-  const isAboutOutage = isStuck && isFailing && state.paused === null;
-  const news = newsOfStep(isAboutOutage ? next : undefined, record, state.needs[key], observation.at);
+  const { cause: _cause, nodes: _nodes, ...first } = all[0] ?? {};
+  const isHarmless = !isStuck && all.every((why) => why.isHarmless === true);
+  const isAboutOutage = isFailing && (isStuck || CHOICES.has(all[0]?.about?.kind));
+  // A leftover is news once the outage has ended.
+  const parts = all
+    .filter((why) => !isAboutOutage || why.isHarmless !== true)
+    .flatMap(({ action, parts: own = [] }) => (action === undefined ? own : [action.place, ...own]));
+  const failedNode = all[0]?.action?.place ?? failedNodeOf(all[0]?.about);
+  const step = {
+    ...stepOf({ next, remedies }, cause, { subjects: [...nodes, ...parts], failedNode }),
+    ...(parts.includes(FALLBACK_PART) ? { hasDeadline: true } : {}),
+  };
   // The step may contain that of another reason.
   const withoutStep = ({ text, next: own = next }: AlertReason): string =>
     splitOffStep({ text, next: next?.includes(own ?? '') === true ? own : next }).text;
@@ -198,21 +221,17 @@ function alertOf(
     container,
     title: `${container} requires action`,
     // `down` lasts for some polls after a recovery.
-    about: down && verdict?.kind !== 'healthy' ? { kind: 'down' } : {},
-    ...all[0],
-    ...news,
-    isAboutOutage,
-    parts: [
-      ...all.flatMap(({ action, parts = [] }) => (action === undefined ? parts : [action.place, ...parts])),
-      ...news.parts,
-    ],
+    about: down && verdict?.kind !== 'healthy' && !isHarmless ? { kind: 'down' } : {},
+    ...first,
+    ...(isAboutOutage ? { step } : {}),
+    parts,
     joins: 'outage',
     beganAt: down ? (lastHealthyAt ?? undefined) : undefined,
     ...(verdict?.kind === 'healthy' && !guestsInErrorState(state, decisions).includes(container)
       ? { isAboutCopies: true }
       : {}),
-    isHarmless: !down && all.every((why) => why.isHarmless === true),
-    text: all.map(withoutStep).join('; '),
+    isHarmless,
+    text: [...new Set(all.map(withoutStep))].join('; '),
     ...nextStep(next === undefined ? null : { text: next, remedies }),
     delayMs: Math.min(...all.map(({ delayMs = 0 }) => delayMs)),
   };
@@ -228,7 +247,6 @@ function nodeDownReasons(situation: Situation, decisions: readonly Decision[]): 
           ? {
               ...withFailedNode(situation, decision, whyBlocked(decision)),
               ...oldBackupButton(down, decision),
-              ...leftBehind(situation.state, down, decision.container),
             }
           : nodeDownAlert(situation, down, decision.container, decision.action),
       ]),
@@ -237,24 +255,35 @@ function nodeDownReasons(situation: Situation, decisions: readonly Decision[]): 
 }
 
 /** The alert for a guest in the error state, which lasts until `ack`. */
-export function errorStateReason(guest: string, error: GuestState['error']): Pick<Alert, 'text' | 'next'> {
-  return {
-    text: error?.reason ?? '',
-    next: `find the cause with \`proxwarden history ${guest}\`, fix it, then run \`proxwarden ack ${guest}\``,
-  };
+export function errorStateReason(
+  guest: string,
+  record: GuestState | undefined,
+): Pick<Alert, 'text' | 'next'> {
+  const { reason: text = '', next } = record?.error ?? {};
+  const ack = `\`proxwarden ack ${guest}\``;
+  // The step of the failed operation is more exact, and its failover skips the restart that follows an `ack`.
+  if (next !== undefined && record?.down === true && record.verdict?.kind !== 'healthy')
+    return {
+      text: splitOffStep({ text, next }).text,
+      next: `${next}. Once the cause is fixed, ${ack} resumes the automatic recovery`,
+    };
+  return { text, next: `find the cause with \`proxwarden history ${guest}\`, fix it, then run ${ack}` };
 }
 
 /** Why a decision is blocked, without gate names and proof levels, which only `decide --explain` shows. */
 function whyBlocked(decision: Decision): AlertReason {
   const { why, gates, verdict } = decision;
   const stuck = stoppingGate(decision);
-  const next = adviceOf(blockingGate(gates.filter(({ flip }) => flip !== null)));
+  const advising = blockingGate(gates.filter(({ flip }) => flip !== null));
+  const { lacksSpace, sickNode } = advising?.[INTERNAL] ?? {};
   // "Automatic failover is off" does not describe the failure, so name the offline node too.
   const offline = stuck?.gate === 'auto' ? verdict[INTERNAL]?.offlineNode : undefined;
   const event = offline === undefined ? '' : `node ${offline} is offline, and `;
   return {
     text: `${event}${stuck === undefined ? why : stuck.evidence}`,
-    ...nextStep(next),
+    ...nextStep(adviceOf(advising)),
+    cause: `${advising?.gate} ${decision.current?.node}`,
+    nodes: sickNode === undefined ? lacksSpace : [sickNode],
     // The restore of the last backup waits until an alert with this part has been sent.
     ...(stuck?.[INTERNAL]?.announcesFallback === true ? { parts: [FALLBACK_PART] } : {}),
     ...(stuck?.[INTERNAL]?.awaitsOthers === true ? { delayMs: RESTARTS_ALERT_DELAY_MS } : {}),

@@ -18,11 +18,10 @@ import type { Target } from '../../../model/inventory/inventory.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
 import { advice, nextStep, type Advice, type AdvicePart } from '../../../model/remedy.ts';
 import type { Situation } from '../../../model/situation.ts';
-import { sentOf } from '../../../model/state/need.ts';
 import { counted, listed } from '../../../util/text.ts';
 import { MINUTE_MS, formatMoment, formatSpan } from '../../../util/units.ts';
 import type { KnownAbout } from '../facts/catalogue.ts';
-import { worded, type Alert, type Notice } from '../facts/notices.ts';
+import { worded, type Alert } from '../facts/notices.ts';
 
 /** One guest's part of the alert. All guests of the node share the title and command, so they form one message. */
 export function nodeDownAlert(
@@ -76,6 +75,11 @@ export function failedNode(
     about: { kind, name },
     next: advice`${first}${ifFailed(advice`. ${condition}, ${steps}`) ?? ''}`,
   };
+}
+
+/** The node that `failedNode` has named. */
+export function failedNodeOf(about: Alert['about']): string | undefined {
+  return about?.kind === 'node-down' || about?.kind === 'node-shut-down' ? about.name : undefined;
 }
 
 type Blocked = Pick<Alert, 'about' | 'text' | 'next' | 'remedies' | 'replacesDown' | 'delayMs'>;
@@ -161,42 +165,9 @@ export function silentPeerAlert(
   };
 }
 
-/** It is news that a confirmed failover has ended without this guest, and its next step has changed. */
-export function leftBehind(
-  { fenceConfirmed, containers, needs, recoveries = [] }: Situation['state'],
-  down: NodeDown,
-  guest: string,
-): Pick<Alert, 'parts'> {
-  const confirmedAt = fenceConfirmed[nodeKey(down)]?.at ?? Infinity;
-  // On two nodes, the guest's own alert begins after the confirmation, and already says so.
-  if ((needs[`container ${guest}`]?.since ?? Infinity) > confirmedAt) return {};
-  const haveOthersMoved = Object.values(containers).some(
-    ({ lastFailoverAt }) => (lastFailoverAt ?? 0) > confirmedAt,
-  );
-  return haveOthersMoved && !recoveries.some(({ place }) => place === nodeKey(down))
-    ? { parts: ['left behind'] }
-    : {};
-}
-
 /** The data loss of an old backup can be accepted from the phone. */
 export function oldBackupButton({ cluster, node }: NodeDown, decision: Decision): Pick<Alert, 'action'> {
   return tooOldBackup(decision) === undefined
     ? {}
     : { action: { kind: 'failover', place: nodeKey({ cluster, node }) } };
-}
-
-/**
- * The remaining node of two reports the guests that count as down only once it has quorum again. By then the operator
- * has acted on the alert that named them and their node. A failover that fails, is blocked or is overdue has its own alert.
- */
-export function unlessConfirmed(notice: Notice, readState: () => Situation['state'] | undefined): Notice {
-  const { topic, container } = notice;
-  if (topic !== 'down' || container === null) return notice;
-  const { containers, needs, fenceConfirmed = {} } = readState() ?? {};
-  const current = containers?.[container]?.current;
-  const { parts = [] } = sentOf(needs?.['sight']) ?? {};
-  const place = current == null ? '' : nodeKey(current);
-  const isConfirmed =
-    parts.includes(container) && (Object.hasOwn(fenceConfirmed, place) || parts.includes(place));
-  return isConfirmed ? { ...notice, follows: 'failover', joins: undefined } : notice;
 }

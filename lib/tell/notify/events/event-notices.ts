@@ -52,7 +52,7 @@ export function noticeOf(event: Event, at: number): Notice | null {
     case 'reconciled':
       return event[INTERNAL]?.isQuiet === true ? null : reconciledNotice(event, at);
     case 'brake':
-      return suspensionNotice(event, at);
+      return { ...suspensionNotice(event, at), isAnswer: true };
     case 'note':
       return noteNotice(event, at);
     case 'counted':

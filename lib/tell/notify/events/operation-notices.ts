@@ -9,6 +9,7 @@ import { INTERNAL } from '../../../model/internal.ts';
 import type { Operation } from '../../../model/operation.ts';
 import { endingOf, type Ending } from '../../../model/step-names.ts';
 import type { KnownAbout } from '../facts/catalogue.ts';
+import { stepOf } from '../facts/items.ts';
 import { createNotice, splitOffStep, UP_DELAY_MS, type Notice, type Urgency } from '../facts/notices.ts';
 
 /** Rebuilds an operation's notices from its journal. An uninterrupted run has already sent them. */
@@ -96,11 +97,7 @@ export function endedNotice(event: Ended, at: number): Notice | null {
   const topic = of === 'failover' ? 'failover' : 'restart';
   return {
     ...createNotice(at, topic, urgencyOfEnd(event), container, aboutEnd(event), ''),
-    ...(status === 'done'
-      ? resultText(event)
-      : status === 'failed'
-        ? splitOffStep({ text, next })
-        : { text }),
+    ...(status === 'done' ? resultText(event) : { ...splitOffStep({ text, next }), ...setbackOf(event) }),
     key: `${operation} ended`,
     claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
     ...(status === 'done' ? bundlingOfSuccess(event) : {}),
@@ -116,8 +113,21 @@ export function endedNotice(event: Ended, at: number): Notice | null {
     ...(status === 'cancelled' && event[INTERNAL]?.isPlanned === true
       ? { joins: 'move', next: REPEAT_MOVE }
       : {}),
-    ...(event[INTERNAL]?.hasFailedAgain === true ? { follows: 'needs-person', joins: undefined } : {}),
     ...(next === undefined ? {} : { next, remedies }),
+  };
+}
+
+/** What an operation that has not ended its outage means for the incident. */
+function setbackOf({
+  of,
+  status,
+  next,
+  remedies,
+  [INTERNAL]: ending,
+}: Ended): Pick<Notice, 'step' | 'isAnswer'> {
+  return {
+    ...(status === 'cancelled' && next === undefined ? {} : { step: stepOf({ next, remedies }, of) }),
+    ...(ending?.isAutomatic === true ? {} : { isAnswer: true }),
   };
 }
 

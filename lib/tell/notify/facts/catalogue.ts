@@ -60,6 +60,7 @@ const DECIDES_AGAIN: Pick<Wording, 'todo' | 'effect'> = {
   effect: ({ recovery }) =>
     recovery === undefined ? '' : 'If the outage lasts, ProxWarden acts again or alerts you.',
 };
+const IS_RECOVERED: Pick<Wording, 'todo' | 'effect'> = { ...DECIDES_AGAIN, effect: outlook };
 const NOTHING = (): null => null;
 
 const are = ({ guests, n, is, state }: Facts): string =>
@@ -82,8 +83,7 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
   container: { title: ({ guests, n }) => `${guests} ${n('requires', 'require')} action`, over: needNoAction },
   down: {
     title: (facts) => (facts.name === '' ? `${are(facts)} down` : nodeIsDown(facts)),
-    todo: ({ recovery }) => (recovery === undefined ? SEE_STATUS : null),
-    effect: outlook,
+    ...IS_RECOVERED,
     over: needNoAction,
   },
   again: { title: (facts) => `${are(facts)} failing repeatedly`, over: (facts) => `${are(facts)} stable` },
@@ -226,7 +226,7 @@ const CAUSES = {
   'sick-node': { title: (facts) => `${are(facts)} down because of ${facts.name}` },
   'awaits-confirmation': { title: ({ name }) => `guests on ${name} wait for your confirmation` },
   'awaits-node': { title: ({ guests, name }) => `${guests} cannot start without ${name}` },
-  'still-down': { title: (facts) => `${are(facts)} still down` },
+  'still-down': { title: (facts) => `${are(facts)} still down`, ...IS_RECOVERED },
   'maybe-down': { title: ({ guests }) => `${guests} may be down` },
   unproven: {
     title: ({ guests }) => `a check of ${guests} has never passed`,
@@ -386,7 +386,9 @@ function outlook({ recovery, dueAt, name, n }: Facts, now: number): string {
       : `Unless ${name} returns, ProxWarden fails ${who} over ${when}.`;
   }
   const doing = `ProxWarden is ${recovery === 'failover' ? `failing ${who} over` : `restarting ${who}`} now`;
-  return time === null ? `${doing}, and reports the result.` : `${doing}. Expect ${them} back ${time}.`;
+  return time === null
+    ? `${doing}. You are notified when ${n('it is', 'they are')} up, or if you must act.`
+    : `${doing}. Expect ${them} back ${time}.`;
 }
 
 /** `most`: how many guests are named. */

@@ -5,7 +5,6 @@ import type { Item } from '../../../model/items.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import type { Notice } from './notices.ts';
-import type { Holds } from './notices.ts';
 
 export interface Message {
   readonly title: string;
@@ -17,8 +16,6 @@ export interface Message {
   readonly items?: readonly Item[];
   /** Epoch ms of the newest notice. */
   readonly at: number;
-  /** The holds that its delivery begins or ends. They are not sent. */
-  readonly holds?: Holds;
   /** The status page that the message links to. */
   readonly url?: string | undefined;
   /** Only for Proxmox VE, whose matchers choose the targets by it. Default: from `urgency`. */

@@ -5,10 +5,12 @@ import { StoredAbout, type About } from '../../../model/about.ts';
 import { conditionOf, type ConditionKey } from '../../../model/conditions.ts';
 import type { Topic } from '../../../model/inventory/notify.ts';
 import { Claim } from '../../../model/items.ts';
+import { OwnerStep } from '../../../model/owner-step.ts';
 import { StoredRemedies } from '../../../model/remedy.ts';
 import type { Need } from '../../../model/state/need.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import { titleOf, type KnownAbout } from './catalogue.ts';
+import { claimsOf } from './items.ts';
 
 export const Notice = z.object({
   /** Deduplication key: each fact is reported once. */
@@ -35,6 +37,10 @@ export const Notice = z.object({
   next: z.string().optional(),
   /** The dangerous steps in `text` and `next`. */
   remedies: StoredRemedies,
+  /** Set if the step is about an outage. */
+  step: OwnerStep.optional(),
+  /** It reports what the owner has done, which uses up the earlier steps of an outage. */
+  isAnswer: z.literal(true).optional(),
   /** What the notice states, for `items`. Default: an event of its topic. */
   claims: z.array(Claim).optional(),
   /** Not sent to targets that get failover messages, which contain this already. */
@@ -59,10 +65,6 @@ export type Notice = z.infer<typeof Notice>;
 /** How long the notice that a guest is up waits for the end of its failover: long enough to back up a small copy. */
 export const UP_DELAY_MS = 60_000;
 
-/** By guest: when a message about it last asked for nothing, and until when that holds (invariant 17). */
-export const Holds = z.record(z.string(), z.object({ at: z.number(), until: z.number() }));
-export type Holds = z.infer<typeof Holds>;
-
 /** How long a message that asks for nothing holds, unless it names a later time. */
 export const HOLD_MS = 20 * MINUTE_MS;
 
@@ -78,6 +80,40 @@ export function splitOffStep({ text, next }: Pick<Notice, 'text' | 'next'>): { t
     text: `${text.slice(0, start).replace(/[;.,]? (→ )?$/, '')}${text.slice(start + step.length)}`,
     next,
   };
+}
+
+/** The key in `needs` of an alert or its all-clear. Their own keys are `KEY [over] TIME`; 0.11.0 has queued some with `newer`. */
+export function needKeyOf({ topic, key, at }: Notice): string | undefined {
+  const [, condition, time] = /^(.+?)(?: over)? ([\d.]+)(?: newer)?$/.exec(key) ?? [];
+  return topic === 'needs-person' && Number(time) === at ? condition : undefined;
+}
+
+/** An alert with the current content of its condition. */
+export function withNeed(notice: Notice, need: Need): Notice {
+  const { text, next, remedies, step, parts } = need;
+  // The failure of an operation says more than that the guest is down.
+  const { title, about } = notice.about?.kind === 'failed' && need.about?.kind === 'down' ? notice : need;
+  return {
+    ...notice,
+    // A reminder's title may end with the duration.
+    title: notice.title.startsWith(title) ? notice.title : title,
+    about: about && { ...about, since: notice.about?.since },
+    text,
+    next,
+    remedies,
+    step,
+    action: parts?.includes(notice.action?.place ?? '') === true ? notice.action : undefined,
+    claims: claimsOf(
+      { key: needKeyOf(notice) ?? '', parts, about },
+      need.isUnknown === true ? 'unknown' : 'present',
+    ),
+  };
+}
+
+/** A notice that was held back on purpose, and so is not late. */
+export function asOf(notice: Notice, at: number): Notice {
+  const condition = needKeyOf(notice);
+  return { ...notice, at, key: condition === undefined ? notice.key : `${condition} ${at}` };
 }
 
 export function failbackAdvice(guest: string): string {
@@ -119,7 +155,7 @@ export function wordedAlert({ key, container, title, about }: Alert): Pick<Notic
   return { ...words, title: title ?? words.title };
 }
 
-export interface AlertContent extends Pick<Notice, 'follows' | 'joins' | 'remedies'> {
+export interface AlertContent extends Pick<Notice, 'follows' | 'joins' | 'remedies' | 'step'> {
   readonly container: string | null;
   readonly text: string;
   /** The operator's next step. */
@@ -140,12 +176,8 @@ export interface Alert extends AlertContent {
   readonly fingerprint?: string;
   /** What the alert covers, such as guests. It is sent again as soon as it covers more. */
   readonly parts?: string[] | undefined;
-  /** As in `Need`. */
-  readonly pendingStep?: Need['pendingStep'];
   readonly isUnknown?: true;
   readonly isAboutCopies?: true | undefined;
-  /** Its step ends an outage of its guest, and is not only about a leftover. */
-  readonly isAboutOutage?: boolean;
   /** When the trouble began, if that may be long before the alert. */
   readonly beganAt?: number | undefined;
   /** How long to wait before notifying, because some problems resolve on their own. Default: no delay. */

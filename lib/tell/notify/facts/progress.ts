@@ -5,6 +5,7 @@ import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { Operation } from '../../../model/operation.ts';
 import type { GuestState, State } from '../../../model/state/state.ts';
 import { storedDecision } from '../../../model/state/told.ts';
+import { operationLabel, stepLabel } from '../../../model/step-names.ts';
 import { UP_DELAY_MS } from './notices.ts';
 
 export interface Progress {
@@ -29,4 +30,8 @@ export function isMoving({ state, running, now }: Progress): boolean {
 
 export function hasLostNode({ verdict, streak, failures }: GuestState): boolean {
   return verdict?.kind === 'unhealthy' && streak?.kind === 'silent' && failures > 0;
+}
+
+export function progressText(op: Operation): string {
+  return `its ${operationLabel(op)} is at the step "${stepLabel(op.steps.at(-1)?.name ?? 'starting')}"`;
 }

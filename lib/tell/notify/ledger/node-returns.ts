@@ -4,7 +4,7 @@
  */
 
 import { isAboutMissingNode } from '../../../decide/nodes/recheck-after-return.ts';
-import { isStepPart, sentOf } from '../../../model/state/need.ts';
+import { sentOf } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
 import { TOLD } from '../../../model/state/told.ts';
 import { createNotice, type Notice } from '../facts/notices.ts';
@@ -23,8 +23,7 @@ export function withNodeReturns(
   const told = { ...stored.told };
   const ended = Object.hasOwn(ledger, 'sight') ? undefined : stored.needs['sight'];
   for (const part of sentOf(ended)?.parts ?? [])
-    if (part.includes('/') && !isStepPart(part) && !up.has(part))
-      told[TOLD.offlineNode + part] ??= String(ended?.since);
+    if (part.includes('/') && !up.has(part)) told[TOLD.offlineNode + part] ??= String(ended?.since);
   // The all-clear of such an alert may report the return too.
   const isAwaited = Object.entries(ledger).some(
     ([key, need]) =>

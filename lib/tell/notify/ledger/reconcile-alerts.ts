@@ -9,14 +9,7 @@ import type { State } from '../../../model/state/state.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { DAY_MS, formatDuration, formatMoment, formatSince } from '../../../util/units.ts';
 import { claimsOf } from '../facts/items.ts';
-import {
-  createNotice,
-  wordedAlert,
-  type Alert,
-  type AlertContent,
-  type Holds,
-  type Notice,
-} from '../facts/notices.ts';
+import { createNotice, wordedAlert, type Alert, type AlertContent, type Notice } from '../facts/notices.ts';
 import { resolutionOf, type Present } from './resolved.ts';
 
 interface FoldInput extends Partial<Omit<Present, 'open'>> {
@@ -28,18 +21,22 @@ interface FoldInput extends Partial<Omit<Present, 'open'>> {
    * alert is kept and nothing is sent.
    */
   readonly unsettled: ReadonlySet<string>;
-  readonly holds?: Holds;
 }
 
 /**
  * Compares this run's alerts with the previous run's record (`known`). Returns the new record, and notices for alerts
- * that are new, due for a reminder, or resolved.
+ * that are new, due for a reminder, or resolved. `asking`: one for each due alert with a step for an outage, whose changes
+ * its incident reports.
  */
 export function reconcileAlerts(
   known: State['needs'],
   needs: readonly Alert[],
-  { now, repeatMs, unsettled, holds = {}, ...given }: FoldInput,
-): { readonly ledger: State['needs']; readonly notices: readonly Notice[] } {
+  { now, repeatMs, unsettled, ...given }: FoldInput,
+): {
+  readonly ledger: State['needs'];
+  readonly notices: readonly Notice[];
+  readonly asking: readonly Notice[];
+} {
   const {
     up = new Set<string>(),
     down = [],
@@ -64,16 +61,16 @@ export function reconcileAlerts(
   };
   const ledger: State['needs'] = {};
   const notices: Notice[] = [];
+  const asking: Notice[] = [];
   for (const alert of needs) {
-    const quietAt = getOwn(holds, alert.container ?? '')?.at ?? 0;
-    const { entry, notice } = reconcileOpenAlert(alert, getOwn(known, alert.key), {
+    const { entry, notice, isNews } = reconcileOpenAlert(alert, getOwn(known, alert.key), {
       now,
       repeatMs,
       up,
-      quietAt,
     });
     ledger[alert.key] = entry;
-    if (notice !== null) notices.push(notice);
+    if (notice !== null && isNews) notices.push(notice);
+    if (notice?.step !== undefined) asking.push(notice);
   }
   const raised = needs.flatMap(({ key, parts, about }) =>
     kindOf(key) === 'ahead' && !Object.hasOwn(known, key) ? (parts ?? about?.guests ?? []) : [],
@@ -96,38 +93,29 @@ export function reconcileAlerts(
     const about = resolution.about && { ...resolution.about, wasUrgent: entry.wasUrgent };
     notices.push(alertNotice(`${key} over ${now}`, now, 'info', { ...resolution, about, claims }));
   }
-  return { ledger, notices };
+  return { ledger, notices, asking };
 }
 
 type LedgerEntry = State['needs'][string];
 
-/**
- * The record of an alert that applies in this run, and its notice if it is new or due for a reminder.
- * `quietAt`: when the owner last read that its guest needs no step.
- */
+/** The record of an alert that applies in this run, and its notice once it is due. `isNews`: it is new, or a reminder. */
 function reconcileOpenAlert(
   given: Alert,
   earlier: LedgerEntry | undefined,
-  {
-    now,
-    repeatMs,
-    up,
-    quietAt,
-  }: Pick<FoldInput, 'now' | 'repeatMs'> & Pick<Present, 'up'> & { readonly quietAt: number },
-): { readonly entry: LedgerEntry; readonly notice: Notice | null } {
+  { now, repeatMs, up }: Pick<FoldInput, 'now' | 'repeatMs'> & Pick<Present, 'up'>,
+): { readonly entry: LedgerEntry; readonly notice: Notice | null; readonly isNews: boolean } {
   const {
     key,
     delayMs = 0,
     reminderMs,
     isHarmless = reminderMs !== undefined,
     about: _about,
-    isAboutOutage: _outage,
     beganAt = now,
     ...alert
   } = given;
   const { replacesDown, action, follows, joins, ...stored } = { ...alert, ...wordedAlert(given) };
-  const { parts, isUnknown, fingerprint: _, isAboutCopies: _copies, pendingStep: _step, ...content } = stored;
-  const isAnother = isAnotherCondition(earlier, content, quietAt);
+  const { parts, isUnknown, fingerprint: _, isAboutCopies: _copies, ...content } = stored;
+  const isAnother = isAnotherCondition(earlier, content);
   const before = isAnother ? undefined : earlier;
   const sent = sentOf(earlier);
   const coversMore = parts?.some((part) => sent?.parts?.includes(part) === false) === true;
@@ -142,35 +130,31 @@ function reconcileOpenAlert(
   const lasting = sent?.parts?.filter(
     (part) => !isAnother && !up.has(part) && !up.has(content.container ?? part),
   );
-  const wasUrgent = earlier?.wasUrgent === true || (due && !isHarmless);
+  const asks = content.step !== undefined && now - since >= delayMs;
+  const wasUrgent = earlier?.wasUrgent === true || ((due || asks) && !isHarmless);
   const entry = inheritSent(
     { since, toldAt: due ? now : sentAt, ...stored, ...(wasUrgent ? { wasUrgent } : {}) },
     sent && { ...sent, parts: lasting },
   );
-  if (!due) return { entry, notice: null };
+  if (!due && !asks) return { entry, notice: null, isNews: false };
   const notice = alertNotice(`${key} ${now}`, now, isHarmless ? 'warning' : 'urgent', {
     ...content,
     ...(replacesDown === undefined ? {} : { replacesDown }),
     ...(action === undefined ? {} : { action }),
-    ...(sentAt === null ? { follows, joins } : reminderOf(content, Math.min(since, beganAt), now)),
+    ...(isReminder ? reminderOf(content, Math.min(since, beganAt), now) : { follows, joins }),
     // The outages of a guest that fails repeatedly have no messages of their own.
     ...(isHarmless && sent === undefined && kindOf(key) !== 'again' ? { isDispensable: true } : {}),
     claims: claimsOf({ ...stored, key }, isUnknown === true ? 'unknown' : 'present'),
   });
-  return { entry, notice };
+  return { entry, notice, isNews: due };
 }
 
-/**
- * Whether the earlier condition has ended, and this is another one, such as the failure of the guest's new node. So is
- * the same one, if the owner has read in between that nothing is to be done.
- */
+/** Whether the earlier condition has ended, and this is another one, such as the failure of the guest's new node. */
 function isAnotherCondition(
   earlier: LedgerEntry | undefined,
   { title, container }: Pick<Notice, 'title' | 'container'>,
-  quietAt: number,
 ): boolean {
-  if (earlier?.dormant !== true) return false;
-  return earlier.title !== title || container === null || quietAt > (earlier.toldAt ?? Infinity);
+  return earlier?.dormant === true && (earlier.title !== title || container === null);
 }
 
 function reminderOf(

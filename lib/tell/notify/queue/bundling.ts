@@ -8,6 +8,7 @@ import { storedDecision } from '../../../model/state/told.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
 import type { Notice } from '../facts/notices.ts';
 import { hasLostNode, isMoving, type Progress } from '../facts/progress.ts';
+import { isProgram } from '../incidents/incident.ts';
 
 /** How long a notice may wait for the rest of its event. */
 const MAX_WAIT_MS = {
@@ -121,10 +122,6 @@ function isFenceUnreported(state: State): boolean {
         !Object.hasOwn(state.needs, `off ${place}`),
     )
   );
-}
-
-export function isProgram({ via }: NotifyTarget): boolean {
-  return via.kind === 'webhook' || via.kind === 'exec';
 }
 
 /** Divides a target's due entries. Those in neither list keep waiting. A program receives every event at once. */

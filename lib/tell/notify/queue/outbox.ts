@@ -4,7 +4,6 @@
  */
 
 import { join } from 'node:path';
-import * as z from 'zod';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
 import { DurableJson } from '../../../state/directory/durable.ts';
@@ -15,49 +14,19 @@ import type { Clock } from '../../../util/clock.ts';
 import { isOnClusterFs } from '../../../util/cluster-files.ts';
 import { StateError } from '../../../util/errors.ts';
 import { DAY_MS } from '../../../util/units.ts';
-import { Holds, Notice } from '../facts/notices.ts';
+import type { Notice } from '../facts/notices.ts';
+import type { Progress } from '../facts/progress.ts';
+import { guestsOf, type Incidents } from '../incidents/incident.ts';
+import { applyFindings, type Findings } from '../incidents/standing.ts';
 import { bundle } from './bundling.ts';
-import { isRationed, SentTitles, withSent } from './rationing.ts';
+import { addNotices, Outbox, queueNews, type OutboxEntry } from './queue.ts';
+import { isRationed, withSent } from './rationing.ts';
 
 /** A run has this long to send a message. After that another run may try. */
 const CLAIM_MS = 60_000;
 const RETRY_DELAYS_MS = [60_000, 120_000, 300_000];
 /** Undelivered messages expire after this time. */
 const EXPIRY_MS = 3 * DAY_MS;
-/** The queue limit per target. Beyond it the oldest messages are dropped, the least urgent first. */
-const MAX_QUEUED = 100;
-const MAX_KEYS = 400;
-const MAX_ENTRIES = 10_000;
-
-const Entry = z.object({
-  target: z.string(),
-  notice: Notice,
-  attempts: z.number().int(),
-  /** The earliest time of the next attempt. During delivery: when the claim expires. */
-  notBefore: z.number(),
-  /** Why the last attempt failed; null if there was none. */
-  failure: z.string().nullable(),
-  /** The hosts that have tried. */
-  triedOn: z.array(z.string()).optional(),
-  /** By host: when its Postfix accepted the message, which it has yet to deliver. */
-  mailedAt: z.record(z.string(), z.number()).optional(),
-  /** Why another target of Proxmox VE did not get the message that waits there. */
-  failedBesideMail: z.string().optional(),
-  /** The digests of the parts of its message that have arrived (continued.ts), or the recipients of its mail. */
-  delivered: z.array(z.string()).optional(),
-});
-export type OutboxEntry = z.infer<typeof Entry>;
-
-const Outbox = z.object({
-  version: z.literal(1),
-  // Counted first: the errors of 300,000 invalid entries would fill the memory.
-  waiting: z.array(z.unknown()).max(MAX_ENTRIES).pipe(z.array(Entry)),
-  /** Keys of the notices that were added, newest last. */
-  known: z.array(z.string()),
-  sent: SentTitles.optional(),
-  holds: Holds.optional(),
-});
-type Outbox = z.infer<typeof Outbox>;
 
 export interface OutboxStore {
   readonly dir: string;
@@ -65,26 +34,33 @@ export interface OutboxStore {
   exists(): boolean;
   /** All queued messages. Throws FailedError if the file cannot be trusted. */
   waiting(): readonly OutboxEntry[];
-  /** Those of the last day's messages. */
-  holds(): Holds;
-  /** Queues notices durably for each subscribed target, skipping known ones. */
-  add(notices: readonly Notice[], targets: readonly NotifyTarget[]): void;
-  /**
-   * Claims the due messages for a minute, so that no other run sends them. Drops messages for removed targets.
-   * `isOpen`: whether a notice waits for the rest of its event. `only`: the targets whose messages are claimed.
-   */
-  take(
+  incidents(): Incidents;
+  /** Updates the incidents with a poll, and queues their news. */
+  review(findings: Findings, targets: readonly NotifyTarget[], progress: () => Progress | undefined): void;
+  /** Queues notices durably for each subscribed target. With `progress`, those about an outage update its incident. */
+  add(
+    notices: readonly Notice[],
     targets: readonly NotifyTarget[],
-    isOpen?: (notice: Notice) => boolean,
-    only?: readonly NotifyTarget[],
-    host?: string,
-  ): readonly OutboxEntry[];
+    progress?: () => Progress | undefined,
+  ): void;
+  /** Claims the due messages for a minute, so that no other run sends them. Drops messages for removed targets. */
+  take(targets: readonly NotifyTarget[], options?: TakeOptions): readonly OutboxEntry[];
   /** Records the result of claimed messages: null if sent, otherwise the error. Returns the abandoned messages. */
   settle(
     taken: readonly OutboxEntry[],
     failure: string | null,
-    progress?: Pick<OutboxEntry, 'mailedAt' | 'failedBesideMail' | 'delivered'> & Pick<Outbox, 'holds'>,
+    progress?: Pick<OutboxEntry, 'mailedAt' | 'failedBesideMail' | 'delivered'>,
+    record?: (incidents: Incidents) => void,
   ): readonly OutboxEntry[];
+}
+
+interface TakeOptions {
+  /** Whether a notice waits for the rest of its event. */
+  readonly isOpen?: (notice: Notice) => boolean;
+  /** The targets whose messages are claimed. Default: all. */
+  readonly only?: readonly NotifyTarget[];
+  readonly host?: string;
+  readonly progress?: () => Progress | undefined;
 }
 
 /** Opens the outbox in the state directory `dir`, which openState has checked. */
@@ -98,7 +74,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
     what: 'outbox',
     advice: 'move the file away; only the queued notifications are lost',
   });
-  const read = (): Outbox => file.read() ?? { version: 1, waiting: [], known: [] };
+  const read = (): Outbox => file.read() ?? { version: 1, waiting: [], held: [], incidents: {}, known: [] };
   const change = <T>(mutate: (outbox: Outbox) => T): T =>
     withReentrantLock(dir, { clock }, (assertHeld) => {
       const outbox = read();
@@ -107,48 +83,64 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
       if (JSON.stringify(outbox) !== before) file.write(outbox, assertHeld);
       return result;
     });
+  /** Most runs change nothing, and need neither the lock nor a write. */
+  const wouldChange = (mutate: (outbox: Outbox) => unknown): boolean => {
+    const outbox = read();
+    const before = JSON.stringify(outbox);
+    mutate(outbox);
+    return JSON.stringify(outbox) !== before;
+  };
   const same = (a: OutboxEntry) => (b: OutboxEntry) => a.target === b.target && a.notice.key === b.notice.key;
 
   return {
     dir,
     exists: () => file.read() !== null,
     waiting: () => read().waiting,
-    holds: () => read().holds ?? {},
-    add(notices, targets) {
+    incidents: () => read().incidents,
+    review(findings, targets, progress) {
+      if (findings.asking.length === 0 && Object.keys(read().incidents).length === 0) return;
+      const update = (outbox: Outbox): void => {
+        const present = progress();
+        if (present === undefined) return;
+        applyFindings(outbox.incidents, findings, present);
+        for (const target of targets)
+          queueNews(outbox, target, present, (entry) => isDue(entry, undefined, present.now));
+      };
+      if (wouldChange(update)) change(update);
+    },
+    add(notices, targets, progress) {
       if (notices.length === 0) return;
       // Each run offers the notices of the last day's journals again, which needs neither the lock nor a write.
       const { known } = read();
-      if (notices.every(({ key, outage = key }) => known.includes(key) && known.includes(outage))) return;
-      change((outbox) => {
-        for (const given of notices) {
-          const notice: Notice = outbox.known.includes(given.repeats ?? '')
-            ? { ...given, follows: 'failover' }
-            : given;
-          const { key, outage = key } = notice;
-          const isKnown = outbox.known.includes(key) || outbox.known.includes(outage);
-          outbox.known.push(...[...new Set([key, outage])].filter((id) => !outbox.known.includes(id)));
-          if (isKnown) continue;
-          for (const { name, topics } of targets)
-            if (wants(topics, notice))
-              outbox.waiting.push({ target: name, notice, attempts: 0, notBefore: 0, failure: null });
-        }
-        outbox.known.splice(0, Math.max(0, outbox.known.length - MAX_KEYS));
-        for (const { name } of targets) outbox.waiting = withoutTooMany(outbox.waiting, name);
-      });
+      if (notices.every(({ key }) => known.includes(key))) return;
+      change((outbox) => addNotices(outbox, notices, targets, progress?.()));
     },
-    take(targets, isOpen = () => false, only = targets, host) {
+    take(targets, { isOpen = () => false, only = targets, host, progress } = {}) {
       const now = clock.now();
       const names = new Set(targets.map((target) => target.name));
-      // Most runs have nothing to send, and need neither the lock nor a write.
-      if (read().waiting.length === 0) return [];
+      const isFree = (entry: OutboxEntry): boolean => isDue(entry, host, now);
+      const addNews = (outbox: Outbox, target: NotifyTarget): ReadonlySet<string> => {
+        const present =
+          outbox.held.length + Object.keys(outbox.incidents).length > 0 ? progress?.() : undefined;
+        return present === undefined ? new Set() : queueNews(outbox, target, present, isFree);
+      };
+      if (
+        read().waiting.length === 0 &&
+        !wouldChange((outbox) => only.map((target) => addNews(outbox, target)))
+      )
+        return [];
       return change((outbox) => {
-        outbox.waiting = outbox.waiting.filter((entry) => names.has(entry.target));
-        const due = outbox.waiting.filter((entry) => isDue(entry, host, now));
+        for (const list of ['waiting', 'held'] as const)
+          outbox[list] = outbox[list].filter((entry) => names.has(entry.target));
         return only.flatMap((target) => {
+          const soon = addNews(outbox, target);
+          // A message without a step of its own would quote one that may be outdated.
+          const awaitsIncident = (notice: Notice): boolean =>
+            soon.size > 0 && quotesStep(notice) && guestsOf(notice).every((guest) => soon.has(guest));
           const { send, drop } = bundle(
             target,
-            due.filter((entry) => entry.target === target.name),
-            isOpen,
+            outbox.waiting.filter((entry) => entry.target === target.name && isFree(entry)),
+            (notice) => awaitsIncident(notice) || isOpen(notice),
           );
           outbox.waiting = outbox.waiting.filter((entry) => !drop.includes(entry));
           if (send.length > 0 && target.via.kind === 'ntfy') {
@@ -169,15 +161,12 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         });
       });
     },
-    settle(taken, failure, { mailedAt, holds = {}, ...progress } = {}) {
+    settle(taken, failure, { mailedAt, ...progress } = {}, record) {
       if (taken.length === 0) return [];
       const now = clock.now();
       return change((outbox) => {
         const lost: OutboxEntry[] = [];
-        const recent = Object.entries({ ...outbox.holds, ...holds }).filter(
-          ([, { until }]) => until > now - DAY_MS,
-        );
-        outbox.holds = recent.length === 0 ? undefined : Object.fromEntries(recent);
+        record?.(outbox.incidents);
         outbox.waiting = outbox.waiting.filter((entry) => {
           if (!taken.some(same(entry))) return true;
           if (failure === null) return false;
@@ -219,21 +208,6 @@ function isDue(
   return isUnclaimed && mailedAt === undefined && host !== undefined && !triedOn.includes(host);
 }
 
-function wants(topics: NotifyTarget['topics'], { topic, unless, toAll }: Notice): boolean {
-  if (topic === 'test' || toAll === true) return true;
-  return topics.includes(topic) && (unless === undefined || !topics.includes(unless));
-}
-
-function withoutTooMany(waiting: readonly OutboxEntry[], target: string): OutboxEntry[] {
-  const own = waiting.filter((entry) => entry.target === target);
-  while (own.length > MAX_QUEUED)
-    own.splice(
-      Math.max(
-        own.findIndex(({ notice }) => notice.urgency === 'info'),
-        0,
-      ),
-      1,
-    );
-  const kept = new Set(own);
-  return waiting.filter((entry) => entry.target !== target || kept.has(entry));
+function quotesStep({ urgency, next, about }: Notice): boolean {
+  return urgency !== 'urgent' && next === undefined && about?.kind !== 'request';
 }

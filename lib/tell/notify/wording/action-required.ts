@@ -48,7 +48,7 @@ export function requiredActions(
             since: error.at,
             container,
             title: `${container} requires action`,
-            ...errorStateReason(container, error),
+            ...errorStateReason(container, containers[container]),
             [INTERNAL]: claimsOf({ key: `container ${container}` }, 'present'),
           },
         ],
@@ -135,8 +135,13 @@ export function withWaysBack(
   return [...own, ...needs.filter(({ container }) => !own.some((each) => each.container === container))];
 }
 
-/** The sent alerts that are known to still require action. */
-export function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[] {
+/** The sent alerts that are known to still require action. `quoted`: as incidents/news.ts returns it. */
+export function openAlerts(
+  state: State,
+  moving: ReadonlySet<string>,
+  quoted: ReadonlyMap<string, { readonly next?: string | undefined } | null> = new Map(),
+): OpenAlert[] {
+  const busy = new Set([...moving, ...quoted.keys()]);
   const sent = Object.entries(state.needs)
     .filter(
       ([key, { toldAt, dormant, isUnknown, about }]) =>
@@ -159,6 +164,9 @@ export function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[]
   const isHarmless = ({ container, remedies = [] }: RequiredAction): boolean =>
     remedies.length === 0 && !hasOpenChoice(state, container);
   return [
+    ...[...quoted].flatMap(([guest, last]) =>
+      last === null ? [] : { title: worded(guest, { kind: 'still-down' }).title, next: last.next },
+    ),
     ...atTop.map((group) => ({
       title: groupHeadline(group),
       next: group.all.every(isHarmless) ? nextSteps(group.all)[0] : undefined,

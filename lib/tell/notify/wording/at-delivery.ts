@@ -9,8 +9,7 @@ import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import { EARLIER } from '../facts/catalogue.ts';
-import { claimsOf } from '../facts/items.ts';
-import type { Notice } from '../facts/notices.ts';
+import { needKeyOf, withNeed, type Notice } from '../facts/notices.ts';
 import type { Progress } from '../facts/progress.ts';
 import { withOutlook } from './outlook.ts';
 
@@ -94,7 +93,14 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
 }
 
 function withoutAdvice(notice: Notice): Notice {
-  const { next: _next, remedies: _remedies, action: _action, replacesDown: _replacesDown, ...rest } = notice;
+  const {
+    next: _next,
+    remedies: _remedies,
+    action: _action,
+    replacesDown: _replacesDown,
+    step: _step,
+    ...rest
+  } = notice;
   return {
     ...rest,
     urgency: 'info',
@@ -116,12 +122,6 @@ function isOvertakenByReturn(
     (place) =>
       (getOwn(state.lastSeenOnline, place) ?? 0) > (Object.hasOwn(state.silent, place) ? at : at - MINUTE_MS),
   );
-}
-
-/** The key in `needs` of an alert or its all-clear. Their own keys are `KEY [over] TIME`; 0.11.0 has queued some with `newer`. */
-export function needKeyOf({ topic, key, at }: Notice): string | undefined {
-  const [, condition, time] = /^(.+?)(?: over)? ([\d.]+)(?: newer)?$/.exec(key) ?? [];
-  return topic === 'needs-person' && Number(time) === at ? condition : undefined;
 }
 
 function isAlert(notice: Notice): boolean {
@@ -171,16 +171,5 @@ function refresh(notice: Notice, { state }: Progress): Notice | null {
   if (need === undefined || need.since > notice.at || isEndedByReturn(key, state)) return null;
   // A guest's entry is also dormant after one failed read.
   if (need.dormant === true) return need.container === null ? null : notice;
-  const { title, text, next, remedies, parts, about } = need;
-  return {
-    ...notice,
-    // A reminder's title may end with the duration.
-    title: notice.title.startsWith(title) ? notice.title : title,
-    about: about && { ...about, since: notice.about?.since },
-    text,
-    next,
-    remedies,
-    action: parts?.includes(notice.action?.place ?? '') === true ? notice.action : undefined,
-    claims: claimsOf({ key, parts, about }, need.isUnknown === true ? 'unknown' : 'present'),
-  };
+  return withNeed(notice, need);
 }

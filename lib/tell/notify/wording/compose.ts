@@ -8,15 +8,14 @@ import { groupBy } from '../../../util/lists.ts';
 import { capitalize, listed } from '../../../util/text.ts';
 import { formatMoment, formatSince, formatSpan } from '../../../util/units.ts';
 import { reasonsOf } from '../../progress/group-messages.ts';
-import { effectOf, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf, type Kind } from '../facts/catalogue.ts';
+import { effectOf, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf } from '../facts/catalogue.ts';
 import { itemsOf } from '../facts/items.ts';
 import type { Message } from '../facts/message.ts';
-import { HOLD_MS, type Holds, type Notice } from '../facts/notices.ts';
+import type { Notice } from '../facts/notices.ts';
 import { delayOf } from '../queue/bundling.ts';
 import { hasEnded, rolesIn, sectionsOf, timeOf, withoutOvertaken, type Section } from './sections.ts';
 
 const NOTHING_TO_DO = 'Nothing to do.';
-const RUNNING: ReadonlySet<string> = new Set<Kind>(['up', 'up-again', 'unverified', 'started']);
 const GUESTS_MAX = 30;
 /** The title of a further event need not fit a lock screen. */
 const ALSO_MAX = 80;
@@ -76,20 +75,7 @@ export function composeMessage(
         : noticeItems(notice, sections.find((section) => section.first === notice)?.steps[0]),
     ),
     at: Math.max(...shown.map((notice) => notice.at)),
-    holds: holdsOf(current, now, asksNothing),
   };
-}
-
-/** A recovery that is promised without a step begins a hold, and the report that the guest runs ends it. */
-function holdsOf(sections: readonly Section[], now: number, asksNothing: boolean): Holds {
-  return Object.fromEntries(
-    sections.flatMap(({ about }) => {
-      const { kind = '', recovery, guests = [], dueAt = 0 } = about ?? {};
-      const isPromise = asksNothing && (recovery !== undefined || kind === 'failover-started');
-      const hold = isPromise ? { at: now, until: Math.max(now + HOLD_MS, dueAt) } : { at: 0, until: 0 };
-      return isPromise || RUNNING.has(kind) ? guests.map((guest) => [guest, hold] as const) : [];
-    }),
-  );
 }
 
 /** `step`: that of its section, which may come from the catalogue. */

@@ -1,7 +1,6 @@
 /** What a program receives, but a person does not. Pure. */
 
-import type { Notice } from '../facts/notices.ts';
-import { needKeyOf } from './at-delivery.ts';
+import { needKeyOf, type Notice } from '../facts/notices.ts';
 
 /** The parts of an API error that stay in the log: each endpoint's failure, the request, and a task's last output. */
 const LOG_DETAILS = [

@@ -12,11 +12,27 @@ import { listed } from '../../../util/text.ts';
 import type { Kind } from '../facts/catalogue.ts';
 import type { Notice } from '../facts/notices.ts';
 import type { Progress } from '../facts/progress.ts';
+import { isCoveredBy } from '../incidents/incident.ts';
 
 const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'unverified', 'moved', 'failed-back']);
 
 export function withOutlook(notice: Notice, progress: Progress): Notice {
-  return withSkippedGuests(withRecovery(withoutRefusedFailback(notice, progress), progress), progress);
+  const rules = [withoutRefusedFailback, withRecovery, withSkippedGuests, withFailingGuests];
+  return rules.reduce((each, rule) => rule(each, progress), notice);
+}
+
+/** The end of a pause or a maintenance must not read as an all-clear. */
+function withFailingGuests(notice: Notice, { state }: Progress): Notice {
+  if (notice.topic !== 'brake' || notice.about?.state !== 'ended') return notice;
+  const names = Object.entries(state.containers).flatMap(([name, { verdict }]) =>
+    verdict?.kind === 'unhealthy' && isCoveredBy(notice, name, state) ? name : [],
+  );
+  if (names.length === 0) return notice;
+  const are = names.length === 1 ? 'is' : 'are';
+  return {
+    ...notice,
+    text: `${notice.text}; ${listed(names)} ${are} still down, so ProxWarden acts again or alerts you`,
+  };
 }
 
 /** The news of a node's return advises a failback, which is refused for a guest that has failed since its move. */
@@ -73,8 +89,7 @@ function withRecovery(notice: Notice, { state, running, decisions }: Progress): 
     return adding({ ...ofNode, recovery: 'failover', dueAt: arrivals.get(container) });
   if (op?.kind === 'restart' || op?.kind === 'start') return adding({ recovery: 'restart' });
   if (topic !== 'down') return notice;
-  if (decision?.kind !== 'wait' || !isStored(decision, state))
-    return { ...notice, ...earlierStep(notice, state) };
+  if (decision?.kind !== 'wait' || !isStored(decision, state)) return notice;
   if (isQueued(decision)) return adding({ ...ofNode, recovery: 'failover' });
   const wait = stoppingGate(decision);
   // Only a guest that ProxWarden may recover passes the gate `auto`.
@@ -100,13 +115,4 @@ function failingGuests({ containers }: Progress['state'], place: string | undefi
 function isStored(decision: Decision, { told }: Progress['state']): boolean {
   const [key, signature] = decisionEntry(decision);
   return told[key] === signature;
-}
-
-/** A guest can require action before it has failed often enough to count as down. */
-function earlierStep(
-  { container, at }: Notice,
-  { needs }: Progress['state'],
-): Pick<Notice, 'next' | 'remedies'> {
-  const { next, remedies, dormant, toldAt } = getOwn(needs, `container ${container}`) ?? {};
-  return next !== undefined && dormant !== true && (toldAt ?? Infinity) < at ? { next, remedies } : {};
 }

@@ -1,0 +1,107 @@
+/** Compares an incident with the last message that has reached a target, and says why another is sent. Pure. */
+
+import type { OwnerStep } from '../../../model/owner-step.ts';
+import { MINUTE_MS } from '../../../util/units.ts';
+import { HOLD_MS, needKeyOf, type Notice } from '../facts/notices.ts';
+import type { Incident, Sent } from './incident.ts';
+import type { Standing } from './standing.ts';
+
+/** The least time between two steps. */
+export const STEP_GAP_MS = 2 * MINUTE_MS;
+/** A node that boots, or a backup, causes a passing obstacle, which is usually over after this time. */
+export const SETTLE_MS = 3 * MINUTE_MS;
+/** How much later than promised a guest may be expected back without another message. */
+export const TOLERANCE_MS = 10 * MINUTE_MS;
+
+export type Reason =
+  /** The target has had no message about this outage. */
+  | 'first'
+  /** The owner has another step to take, or must take the same one again. */
+  | 'step'
+  /** A node has failed. */
+  | 'node'
+  /** The step is due for a reminder, or has a new deadline. */
+  | 'reminder'
+  /** The last step no longer applies, and ProxWarden is recovering the guest. */
+  | 'withdrawn'
+  /** The guest is expected back much later than promised. */
+  | 'postponed'
+  /** The promised time has passed, and the recovery continues. */
+  | 'overdue';
+
+export interface Comparison {
+  readonly incident: Incident;
+  readonly standing: Standing;
+  readonly last: Sent | undefined;
+  /** The node that the last step was about has been online since. */
+  readonly hasNodeReturned: boolean;
+  readonly now: number;
+}
+
+/** `soon`: there may be a reason within minutes, so other messages about the guest wait for it. Null: there is no news. */
+export function reasonToSend(comparison: Comparison): Reason | 'soon' | null {
+  const { incident, standing, last, now } = comparison;
+  const { asking, unseenSince, mayWait } = standing;
+  if (last === undefined && incident.cause !== undefined) return 'first';
+  // The next poll may have a better step than the failed operation, or none.
+  if (mayWait && unseenSince !== undefined && now - unseenSince < SETTLE_MS) return 'soon';
+  if (last === undefined) return (asking ?? incident.event) === undefined ? null : 'first';
+  return asking?.step === undefined
+    ? reasonForPromise(last, comparison)
+    : reasonForStep(asking, asking.step, last, comparison);
+}
+
+function reasonForStep(
+  asking: Notice,
+  step: OwnerStep,
+  last: Sent,
+  { incident: { remindedAt = 0 }, standing: { answeredAt, isPaused, mayWait }, now }: Comparison,
+): Reason | 'soon' | null {
+  const isWithin = (ms: number, since: number): boolean => mayWait && Math.abs(now - since) <= ms;
+  const afterGap = (reason: Reason): Reason | 'soon' => (isWithin(STEP_GAP_MS, last.at) ? 'soon' : reason);
+  if (last.step === undefined) return 'step';
+  if (step.node !== undefined && step.node !== last.step.node) return 'node';
+  if (remindedAt > last.at) return step.hasDeadline === true ? 'reminder' : afterGap('reminder');
+  // The owner's own pause is no news.
+  if (isPaused) return null;
+  if (answeredAt > last.at) return afterGap('step');
+  if (step.id === last.step.id) return null;
+  // Each return of an earlier step must last three times as long as the one before: 3, 9, 27 minutes and so on.
+  const returns = last.given.length - new Set(last.given).size;
+  const isFirm = step.hasCommand && needKeyOf(asking) !== undefined;
+  const settleMs = last.given.includes(step.id) ? SETTLE_MS * 3 ** returns : isFirm ? 0 : SETTLE_MS;
+  return isWithin(settleMs - 1, asking.at) ? null : afterGap('step');
+}
+
+/** Without an operation, a guest that stays down gets a condition with a step (conditions/downtime-alerts.ts). */
+function reasonForPromise(last: Sent, comparison: Comparison): Reason | null {
+  const { incident, standing, hasNodeReturned, now } = comparison;
+  const { operation, dueAt, answeredAt, isOutOfSight } = standing;
+  if (operation === undefined && dueAt === undefined) return null;
+  const begunAt = operation?.createdAt ?? now;
+  if (last.step !== undefined) {
+    if (stillApplies(last, comparison)) return null;
+    if (announcementOf(incident, last) !== undefined) return 'withdrawn';
+    // The owner knows what their own command does, and the all-clear of a short recovery is soon enough.
+    const from = answeredAt > last.at && !hasNodeReturned ? answeredAt + HOLD_MS : begunAt + SETTLE_MS;
+    return now >= from && !isOutOfSight ? 'withdrawn' : null;
+  }
+  const { until = 0 } = last;
+  if ((dueAt ?? 0) > Math.max(until + TOLERANCE_MS, now)) return 'postponed';
+  // The intervals double, so that a slow restore of many hours causes few messages.
+  const earliest = Math.max(until, (dueAt ?? 0) + TOLERANCE_MS, 2 * last.at - begunAt);
+  return now >= earliest && !isOutOfSight ? 'overdue' : null;
+}
+
+/** Whether the owner still has to take the last step, although no condition may have it at the moment. */
+export function stillApplies(last: Sent, { standing, hasNodeReturned }: Comparison): boolean {
+  const { asking, answeredAt, isRetrying } = standing;
+  if (last.step === undefined || answeredAt > last.at) return false;
+  return asking !== undefined || (isRetrying && !hasNodeReturned);
+}
+
+/** The times of a long recovery, if they are newer than the last message. */
+export function announcementOf({ event }: Incident, last: Sent | undefined): Notice | undefined {
+  const isAnnouncement = event?.about?.kind === 'failover-started' && event.about.dueAt !== undefined;
+  return isAnnouncement && event.at > (last?.at ?? 0) ? event : undefined;
+}

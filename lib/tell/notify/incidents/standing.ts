@@ -1,0 +1,120 @@
+/** Where an incident stands: its one current step, or else what ProxWarden is doing. Pure. */
+
+import { measuredIntervalMs } from '../../../decide/health/poll-rate.ts';
+import { expectedArrivals } from '../../../decide/times/forecast.ts';
+import { nodeKey } from '../../../model/cluster/node-key.ts';
+import { kindOf } from '../../../model/conditions.ts';
+import type { Operation } from '../../../model/operation.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
+import { getOwn, groupBy } from '../../../util/lists.ts';
+import { MINUTE_MS } from '../../../util/units.ts';
+import { needKeyOf, type Notice } from '../facts/notices.ts';
+import type { Progress } from '../facts/progress.ts';
+import { guestsOf, type Incident, type Incidents } from './incident.ts';
+
+/** With longer gaps between runs, nothing waits for the next one. */
+const RARE_RUNS_MS = 5 * MINUTE_MS;
+const RECOVERIES: ReadonlySet<string> = new Set<Operation['kind']>(['failover', 'restart', 'start']);
+
+export interface Standing {
+  /** The notice with the current step. That of a condition comes before that of a failed operation. */
+  readonly asking: Notice | undefined;
+  /** The recovery in progress, and when the guest is expected back; a queued guest has only that time. */
+  readonly operation: Operation | undefined;
+  readonly dueAt: number | undefined;
+  /** When the owner last acted, which uses up the steps from before. */
+  readonly answeredAt: number;
+  /** When an operation or the owner last changed something, if no poll has seen the result yet. */
+  readonly unseenSince: number | undefined;
+  /** A failover has failed in this outage, so the start of another does not show that an obstacle is gone. */
+  readonly isRetrying: boolean;
+  readonly isPaused: boolean;
+  /** An alert says that a cluster is out of sight or lacks quorum, which may be what holds up the operation. */
+  readonly isOutOfSight: boolean;
+  /** Another run follows soon. */
+  readonly mayWait: boolean;
+}
+
+export function standingOf(incident: Incident, guest: string, progress: Progress): Standing {
+  const { state, running } = progress;
+  const { event, asking, polledAt = 0 } = incident;
+  const { undone, lastHealthyAt } = getOwn(state.containers, guest) ?? {};
+  const operation = running.find(({ container, kind }) => container === guest && RECOVERIES.has(kind));
+  const dueAt = expectedArrivals(running, state).get(guest);
+  const [answeredAt, changedAt] = [
+    answerTime(incident, guest, progress),
+    changeTime(incident, guest, progress),
+  ];
+  const isSeen = polledAt >= changedAt;
+  const isIdle = operation === undefined && dueAt === undefined;
+  const failure = isIdle && event?.step !== undefined && event.at >= answeredAt ? event : undefined;
+  return {
+    asking: (isSeen ? asking : undefined) ?? failure,
+    operation,
+    dueAt,
+    answeredAt,
+    unseenSince: isSeen || !isIdle ? undefined : changedAt,
+    isRetrying: (undone?.at ?? 0) > (lastHealthyAt ?? 0),
+    isOutOfSight: state.needs['sight']?.toldAt != null && state.needs['sight'].dormant !== true,
+    isPaused: state.paused !== null,
+    mayWait: (measuredIntervalMs(state.recentRuns) ?? Infinity) <= RARE_RUNS_MS,
+  };
+}
+
+function answerTime({ answeredAt }: Incident, guest: string, { state, running, now }: Progress): number {
+  const { current = null, ackedAt } = getOwn(state.containers, guest) ?? {};
+  return latest(now, [
+    answeredAt,
+    ackedAt,
+    current === null ? 0 : getOwn(state.fenceConfirmed, nodeKey(current))?.at,
+    ...running.map((op) => (op.container === guest && op.action?.mode === 'by-hand' ? op.createdAt : 0)),
+  ]);
+}
+
+function changeTime(incident: Incident, guest: string, progress: Progress): number {
+  return latest(progress.now, [
+    answerTime(incident, guest, progress),
+    incident.event?.at,
+    ...progress.running.map(({ container, createdAt }) => (container === guest ? createdAt : 0)),
+  ]);
+}
+
+/** A time in the future dates from before the clock was set back, and no poll could follow it. */
+function latest(now: number, times: readonly (number | undefined)[]): number {
+  return Math.max(0, ...times.map((at = 0) => (at > now + MAX_CLOCK_SKEW_MS ? 0 : at)));
+}
+
+/** What a full poll has found. */
+export interface Findings {
+  /** The due conditions that have a step for a guest that is down. */
+  readonly asking: readonly Notice[];
+  /** When the poll began. */
+  readonly readAt: number;
+  /** The guests whose operations its run has waited for, so that it knows their outcome. */
+  readonly concluded: readonly string[];
+}
+
+/** Of two conditions, that of the node explains the other, and an obstacle explains a long outage. */
+const PRECEDENCE = ['sight', 'container', 'down'];
+
+/** Updates the incidents with a poll. One that finds the same again changes nothing, and so causes no write. */
+export function applyFindings(incidents: Incidents, findings: Findings, progress: Progress): void {
+  const rankOf = (notice: Notice): number => PRECEDENCE.indexOf(kindOf(needKeyOf(notice) ?? '') ?? '');
+  const found = groupBy(
+    findings.asking
+      .toSorted((a, b) => rankOf(a) - rankOf(b))
+      .flatMap((notice) => guestsOf(notice).map((guest) => ({ guest, notice }))),
+    ({ guest }) => guest,
+  );
+  for (const guest of new Set([...Object.keys(incidents), ...found.keys()])) {
+    const incident = (incidents[guest] ??= { sent: {} });
+    const seenAt = findings.concluded.includes(guest) ? progress.now : findings.readAt;
+    const changedAt = changeTime(incident, guest, progress);
+    if (seenAt < changedAt) continue;
+    if ((incident.polledAt ?? -1) < changedAt) incident.polledAt = seenAt;
+    const [before, notice] = [incident.asking, found.get(guest)?.[0]?.notice];
+    const isSame =
+      before && notice && before.step?.id === notice.step?.id && rankOf(before) === rankOf(notice);
+    if (isSame !== true) incident.asking = notice;
+  }
+}

@@ -1,0 +1,208 @@
+/** The content of the outbox, and how notices and incidents fill its queue. Pure. */
+
+import * as z from 'zod';
+import type { NotifyTarget } from '../../../model/inventory/notify.ts';
+import { getOwn, groupBy } from '../../../util/lists.ts';
+import { asOf, needKeyOf, Notice, withNeed } from '../facts/notices.ts';
+import type { Progress } from '../facts/progress.ts';
+import {
+  applyNotice,
+  guestsOf,
+  hasEnded,
+  Incident,
+  isHealthy,
+  readsIncidents,
+} from '../incidents/incident.ts';
+import { compare, newsOf } from '../incidents/news.ts';
+import { SentTitles } from './rationing.ts';
+
+/** The queue limit per target. Beyond it the oldest messages are dropped, the least urgent first. */
+const MAX_QUEUED = 100;
+const MAX_KEYS = 400;
+const MAX_ENTRIES = 10_000;
+
+const Entry = z.object({
+  target: z.string(),
+  notice: Notice,
+  attempts: z.number().int(),
+  /** The earliest time of the next attempt. During delivery: when the claim expires. */
+  notBefore: z.number(),
+  /** Why the last attempt failed; null if there was none. */
+  failure: z.string().nullable(),
+  /** It was derived from an incident, whose next update replaces it. */
+  isDerived: z.literal(true).optional(),
+  /** The hosts that have tried. */
+  triedOn: z.array(z.string()).optional(),
+  /** By host: when its Postfix accepted the message, which it has yet to deliver. */
+  mailedAt: z.record(z.string(), z.number()).optional(),
+  /** Why another target of Proxmox VE did not get the message that waits there. */
+  failedBesideMail: z.string().optional(),
+  /** The digests of the parts of its message that have arrived (continued.ts), or the recipients of its mail. */
+  delivered: z.array(z.string()).optional(),
+});
+export type OutboxEntry = z.infer<typeof Entry>;
+
+// Counted first: the errors of 300,000 invalid entries would fill the memory.
+const Entries = z.array(z.unknown()).max(MAX_ENTRIES).pipe(z.array(Entry));
+
+export const Outbox = z.object({
+  version: z.literal(1),
+  waiting: Entries,
+  /** The asides of open incidents, which follow after their all-clear. */
+  held: Entries.default([]),
+  incidents: z.record(z.string(), Incident).default({}),
+  /** Keys of the notices that were added, newest last. */
+  known: z.array(z.string()),
+  sent: SentTitles.optional(),
+});
+export type Outbox = z.infer<typeof Outbox>;
+
+/** Skips known notices. Without `progress`, they bypass the incidents. */
+export function addNotices(
+  outbox: Outbox,
+  notices: readonly Notice[],
+  targets: readonly NotifyTarget[],
+  progress: Progress | undefined,
+): void {
+  for (const given of notices) {
+    const { key, outage = key, repeats = '' } = given;
+    const notice: Notice = outbox.known.includes(repeats) ? { ...given, follows: 'failover' } : given;
+    const [isKnown, isRepeat] = [outbox.known.includes(key), outbox.known.includes(outage)];
+    outbox.known.push(...[...new Set([key, outage])].filter((id) => !outbox.known.includes(id)));
+    if (isKnown) continue;
+    const role = progress === undefined ? 'own' : applyNotice(outbox.incidents, notice, progress.state);
+    for (const target of isRepeat ? [] : targets.filter(({ topics }) => wants(topics, notice))) {
+      const entry = entryFor(target, notice);
+      const alert = takeHeldAlert(outbox, entry);
+      // A warning that has ended before anybody heard of it needs no all-clear.
+      if (alert?.isDispensable === true && notice.urgency === 'info' && role !== 'end') continue;
+      if (
+        !readsIncidents(target) ||
+        role === 'own' ||
+        role === 'end' ||
+        (notice.follows !== undefined && role === 'aside')
+      )
+        outbox.waiting.push(entry);
+      else if (role === 'aside') outbox.held.push(entry);
+    }
+  }
+  outbox.known.splice(0, Math.max(0, outbox.known.length - MAX_KEYS));
+  for (const { name } of targets)
+    for (const list of ['waiting', 'held'] as const) outbox[list] = withoutTooMany(outbox[list], name);
+}
+
+/** Removes the held notice about the same condition. */
+function takeHeldAlert({ held }: Outbox, { target, notice }: OutboxEntry): Notice | undefined {
+  const key = needKeyOf(notice);
+  const index = held.findIndex(
+    (each) => key !== undefined && each.target === target && needKeyOf(each.notice) === key,
+  );
+  return index === -1 ? undefined : held.splice(index, 1)[0]?.notice;
+}
+
+function entryFor({ name }: NotifyTarget, notice: Notice): OutboxEntry {
+  return { target: name, notice, attempts: 0, notBefore: 0, failure: null };
+}
+
+/**
+ * Queues what the incidents have to tell a target, in place of what they have queued before. `isFree`: no other run is
+ * sending the entry, and no retry is pending. Returns the guests that may have news soon.
+ */
+export function queueNews(
+  outbox: Outbox,
+  target: NotifyTarget,
+  progress: Progress,
+  isFree: (entry: OutboxEntry) => boolean,
+): Set<string> {
+  for (const guest of Object.keys(outbox.incidents))
+    if (hasEnded(progress.state, guest)) delete outbox.incidents[guest];
+  const entries = outbox.waiting.filter((entry) => entry.target === target.name);
+  const queued = groupBy(
+    entries.flatMap((entry) => guestsOf(entry.notice).map((guest) => ({ guest, entry }))),
+    ({ guest }) => guest,
+  );
+  const [soon, replaced, news] = [new Set<string>(), new Set<string>(), new Map<string, Notice>()];
+  for (const [guest, incident] of Object.entries(outbox.incidents)) {
+    const comparison = compare(incident, guest, target, progress);
+    // An alert from another outbox must keep the step with which it was first seen.
+    if (comparison.last !== undefined) incident.sent[target.name] = comparison.last;
+    const notices = newsOf(comparison, guest, target, progress);
+    if (notices === 'soon') soon.add(guest);
+    const own = (queued.get(guest) ?? []).map(({ entry }) => entry);
+    if (notices === 'soon' || own.some((entry) => entry.isDerived === true && !isFree(entry))) continue;
+    const wanted = notices.filter((notice) => wants(target.topics, notice));
+    if (isQueued(wanted, own) || (own.length > 0 && isHealthy(progress.state, guest))) continue;
+    replaced.add(guest);
+    for (const notice of wanted) news.set(notice.key, notice);
+  }
+  const isReplaced = ({ isDerived, notice }: OutboxEntry): boolean =>
+    isDerived === true && (news.has(notice.key) || guestsOf(notice).every((guest) => replaced.has(guest)));
+  const outdated = new Set(entries.filter(isReplaced));
+  outbox.waiting = [
+    ...outbox.waiting.filter((entry) => !outdated.has(entry)),
+    ...[...news.values()].map((notice) => ({ ...entryFor(target, notice), isDerived: true as const })),
+    ...releasedAsides(outbox, target, new Set(queued.keys()), progress),
+  ];
+  return soon;
+}
+
+/** A queued step keeps its place and its retries, since its text is renewed at the delivery. So does a failed promise. */
+function isQueued(news: readonly Notice[], queued: readonly OutboxEntry[]): boolean {
+  const id = news.at(-1)?.step?.id;
+  if (id !== undefined)
+    return (
+      queued.some(({ notice }) => notice.step?.id === id) &&
+      (news.length === 1 || queued.some(({ isDerived }) => isDerived === true))
+    );
+  const derived = queued.filter(({ isDerived }) => isDerived === true);
+  return (
+    news.length > 0 &&
+    derived.length > 0 &&
+    derived.every(({ attempts, notice }) => attempts > 0 && notice.step === undefined)
+  );
+}
+
+/** Takes the asides whose incidents have ended. One with a step waits until the all-clear has been delivered. */
+function releasedAsides(
+  outbox: Outbox,
+  target: NotifyTarget,
+  queuedGuests: ReadonlySet<string>,
+  { state, now }: Progress,
+): OutboxEntry[] {
+  const isDetail = ({ urgency, next }: Notice): boolean => urgency === 'info' && next === undefined;
+  const released = outbox.held.filter(
+    ({ target: name, notice }) =>
+      name === target.name &&
+      guestsOf(notice).every(
+        (guest) => !Object.hasOwn(outbox.incidents, guest) && (isDetail(notice) || !queuedGuests.has(guest)),
+      ),
+  );
+  outbox.held = outbox.held.filter((entry) => !released.includes(entry));
+  return released.flatMap(({ notice }) => {
+    const key = needKeyOf(notice);
+    const need = getOwn(state.needs, key ?? '');
+    if (key !== undefined && (need === undefined || need.dormant === true)) return [];
+    const current = asOf(need === undefined ? notice : withNeed(notice, need), now);
+    // A detail joins the all-clear, and is no message by itself.
+    return entryFor(target, isDetail(notice) ? { ...current, follows: 'down', joins: 'recovery' } : current);
+  });
+}
+
+function wants(topics: NotifyTarget['topics'], { topic, unless, toAll }: Notice): boolean {
+  if (topic === 'test' || toAll === true) return true;
+  return topics.includes(topic) && (unless === undefined || !topics.includes(unless));
+}
+
+function withoutTooMany(waiting: readonly OutboxEntry[], target: string): OutboxEntry[] {
+  const own = waiting.filter((entry) => entry.target === target);
+  while (own.length > MAX_QUEUED)
+    own.splice(
+      Math.max(
+        own.findIndex(({ notice }) => notice.urgency === 'info'),
+        0,
+      ),
+      1,
+    );
+  const kept = new Set(own);
+  return waiting.filter((entry) => entry.target !== target || kept.has(entry));
+}

@@ -1,0 +1,235 @@
+/** One outage is one incident, and the newest message is the one to obey (invariant 18). */
+
+import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { Claim } from '../../../lib/model/items.ts';
+import { outgoingMessages } from '../../../lib/tell/notify/channels/deliver.ts';
+import { story, type Notified, type Play } from '../../compare/directed.ts';
+import { stepsOf } from '../../compare/steps.ts';
+
+const stepOf = ({ text }: Notified): string => stepsOf(text, 'alert').join(' ');
+const titlesOf = (all: readonly Notified[]): string[] => all.map(({ title }) => title);
+const WithItems = z.object({ items: z.array(Claim) });
+const FAIL_OVER = 'proxwarden failover --node pve1';
+
+story('the step of a failed node returns once its obstacle is gone', { nodes: 3 }, async (play) => {
+  const received = play.listen();
+  for (const step of ['kill pve1', 'unmount nas', 'mount nas']) {
+    await play.home.step(step);
+    await play.minutes(10);
+  }
+  assert.deepEqual(
+    received().map(({ commands }) => commands.includes(FAIL_OVER)),
+    [true, false, true],
+  );
+});
+
+story('an obstacle that comes and goes stops causing messages', { nodes: 3 }, async (play) => {
+  const received = play.listen();
+  await play.home.step('kill pve1');
+  await play.minutes(10);
+  for (let change = 0; change < 10; change += 1) {
+    await play.home.step(change % 2 === 0 ? 'unmount nas' : 'mount nas');
+    await play.minutes(6);
+  }
+  assert.ok(received().length <= 4, titlesOf(received()).join('\n'));
+  await play.minutes(30);
+  assert.ok(received().at(-1)?.commands.includes(FAIL_OVER), 'a step that lasts is sent in the end');
+});
+
+story('beside a failed node, one failed check is no news, but a lasting failure is', {}, async (play) => {
+  await play.home.step('kill pve2');
+  await play.minutes(30);
+  const received = play.listen();
+  await play.home.step('break web', 'cron', 'fix web', 'cron 3');
+  await play.minutes(10);
+  assert.deepEqual(received(), []);
+  await play.home.step('break web');
+  await play.minutes(15);
+  assert.equal(received().filter(({ title, text }) => /\bweb\b/.test(title + text)).length, 1);
+});
+
+story('the end of a pause does not advise ending it', { nodes: 3 }, async (play) => {
+  await play.run('pause --for 3h');
+  const paused = play.listen();
+  await play.home.step('break web on pve1');
+  await play.minutes(15);
+  assert.deepEqual(paused().at(-1)?.commands, ['proxwarden unpause']);
+  const received = play.listen();
+  await play.run('unpause');
+  await play.minutes(2);
+  assert.notDeepEqual(received(), []);
+  assert.deepEqual(received().flatMap(stepOf).filter(Boolean), []);
+});
+
+story(
+  'the end of a maintenance brings back the step of a guest that is still down',
+  { room: 0.6, gigabytes: 20 },
+  async (play) => {
+    await play.home.step('break web');
+    const before = play.listen();
+    await play.minutes(12);
+    const step = stepOf(before().findLast(({ isUrgent }) => isUrgent) ?? assert.fail('no alert'));
+    assert.match(step, /^Free /);
+    await play.run('maintenance web --for 15m');
+    await play.minutes(5);
+    const received = play.listen();
+    await play.minutes(25);
+    assert.match(received()[0]?.text ?? '', /web is still down|^→ Free /);
+    assert.equal(stepOf(received().at(-1) ?? assert.fail('no alert')), step);
+  },
+);
+
+story('attempts that keep failing with the same step send nothing', { gigabytes: 20 }, async (play) => {
+  const received = play.listen();
+  await play.home.step('break web');
+  await play.minutes(4);
+  play.trouble('stop', 60, { where: 'all' });
+  await play.minutes(45);
+  assert.ok((play.record?.undone?.times ?? 0) >= 4);
+  assert.deepEqual(titlesOf(received()), ['web is down', 'the failover of web has FAILED']);
+  assert.match(stepOf(received()[1] ?? assert.fail()), /^Fix the cause/);
+});
+
+story(
+  'a move that is rolled back gets one message, with one step',
+  { setup: 'init', gigabytes: 20 },
+  async (play) => {
+    const received = play.listen();
+    await play.home.step('break web');
+    await play.minutes(30);
+    assert.deepEqual(titlesOf(received()), ['web is down', 'the failover of web has FAILED']);
+    assert.match(stepOf(received()[1] ?? assert.fail()), /`proxwarden check web`.*`proxwarden ack web`/);
+  },
+);
+
+story('the reminder of an error state does not hide a failed node', { gigabytes: 5 }, async (play) => {
+  play.edit(['notify', 'repeat'], '20m');
+  play.edit(['defaults', 'failover', 'maxPerDay'], 1);
+  await play.firstMove();
+  await play.passingOutage(15);
+  const reminders = play.listen();
+  await play.home.step('cron 25');
+  assert.deepEqual(reminders().at(-1)?.commands, ['proxwarden ack web']);
+  await play.home.step('kill pve2');
+  await play.minutes(4);
+  const received = play.listen();
+  await play.minutes(45);
+  assert.ok(received().length >= 2);
+  for (const { commands } of received()) assert.ok(commands.includes('proxwarden failover --node pve2'));
+});
+
+story(
+  'after a step, no routine change says that there is nothing to do',
+  { setup: 'plugs', nodes: 3, isVm: true, gigabytes: 5 },
+  async (play) => {
+    const received = play.listen();
+    play.trouble('start', 60, { where: 'all' });
+    play.meter.crash();
+    await play.minutes(14);
+    await play.run('failover web');
+    await play.minutes(30);
+    const steps = received().map(stepOf);
+    assert.deepEqual(steps.map(Boolean).slice(0, 2), [false, true]);
+    assert.ok(steps.slice(1).every(Boolean), titlesOf(received()).join('\n'));
+  },
+);
+
+story(
+  'a restore by the other instance of a pair is no fault',
+  { setup: 'mutual', gigabytes: 100, room: 2 },
+  async (play) => {
+    const received = play.listen();
+    await play.home.step('break web');
+    await play.minutes(11);
+    await play.home.step('kill pve1');
+    await play.minutes(5);
+    play.later(7, 'revive pve1');
+    await play.run('failover web');
+    await play.minutes(10);
+    assert.deepEqual(
+      received().filter(({ text }) => /Correct the inventory|is being created on/.test(text)),
+      [],
+    );
+  },
+);
+
+story(
+  'a promise that passes during an operation is followed up',
+  { gigabytes: 20, mibPerSecond: 10 },
+  async (play) => {
+    const received = play.listen();
+    play.breakService('pve1');
+    await play.minutes(150, () => play.isUp);
+    await play.minutes(5);
+    const followUps = received().filter(({ title }) => title === 'web is still down');
+    assert.ok(followUps.length >= 1 && followUps.length <= 3, titlesOf(received()).join('\n'));
+    assert.ok(followUps.every(({ isUrgent, text }) => !isUrgent && text.includes('is failing it over now')));
+  },
+);
+
+story('a leftover follows after the all-clear', { gigabytes: 10, room: 3 }, async (play) => {
+  const received = play.listen();
+  await play.home.step('after /POST .nodes.pve2.lxc /: in 20s: kill pve2');
+  play.breakService('pve1');
+  await play.minutes(20, () => !play.home.isOn('pve2'));
+  await play.minutes(3);
+  await play.home.step('revive pve2');
+  await play.minutes(40, () => play.isUp);
+  await play.minutes(8);
+  const end = received().findIndex(({ title }) => /is up/.test(title));
+  const leftovers = received().flatMap(({ title, commands }, n) =>
+    title.startsWith('web requires action') && commands.some((line) => line.startsWith('pct destroy'))
+      ? n
+      : [],
+  );
+  assert.deepEqual(leftovers, [end + 1], titlesOf(received()).join('\n'));
+});
+
+/** The service fails on pve1, a restart does not help, and the first move is rolled back. */
+async function eventfulOutage(play: Play): Promise<void> {
+  play.trouble('restore', 7);
+  await play.firstMove();
+}
+
+story('a person gets only the alarm and the all-clear of an outage that needs no step', {}, async (play) => {
+  const received = play.listen();
+  await eventfulOutage(play);
+  assert.deepEqual(titlesOf(received()), ['web is down', 'web is up again, on pve2']);
+});
+
+story('a target with only some topics gets each of their events', {}, async (play) => {
+  play.edit(['notify', 'to', 0, 'when'], ['restart', 'failover']);
+  const received = play.listen();
+  await eventfulOutage(play);
+  assert.deepEqual(titlesOf(received()), [
+    'web is still down after a restart',
+    'web is being failed over',
+    'web is up again, on pve2 (+1)',
+  ]);
+});
+
+story('a program gets each event of an outage', {}, async (play) => {
+  const hooks = join(play.stage.folder, 'inventory', 'hooks');
+  mkdirSync(hooks);
+  writeFileSync(join(hooks, 'notify.sh'), '#!/bin/sh\n', { mode: 0o755 });
+  play.edit(['notify', 'to'], [{ exec: 'hooks/notify.sh' }]);
+  const items = new Set<string>();
+  const listen = (message: unknown): void => {
+    for (const { condition, state } of WithItems.parse(message).items) items.add(`${condition} ${state}`);
+  };
+  outgoingMessages.subscribe(listen);
+  await eventfulOutage(play).finally(() => outgoingMessages.unsubscribe(listen));
+  assert.deepEqual(
+    [...items],
+    [
+      'guest-down present',
+      'restart-cancelled event',
+      'failover-started event',
+      'failover-cancelled event',
+      'failover-done event',
+    ],
+  );
+});
