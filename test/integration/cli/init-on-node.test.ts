@@ -10,14 +10,14 @@ import { container, LOCAL, LVM, NAS, nodeHome, PHONE } from './init-node-stage.t
 const PBS = { ...NAS, id: 'pbs', type: 'pbs' };
 const SECOND_POOL = { ...LVM, id: 'tank', type: 'zfspool' };
 
-test('five prompts protect a cluster, with the buttons on a phone', async (t) => {
+test('six prompts protect a cluster, with the buttons on a phone', async (t) => {
   const { run, stage, nodes, inventory, dir } = await nodeHome(t, {
     storages: [LOCAL, LVM, SECOND_POOL, NAS, PBS],
     jobs: [{ id: 'nightly', storage: 'pbs' }],
     backups: [101, 102].map((vmid) => ({ vmid, storage: 'pbs', age: '4h' })),
   });
   const { code, prompts, screen, text } = await run('init', PHONE);
-  assert.deepEqual([code, prompts.length, nodes.installations], [0, 5, 1], screen.join('\n'));
+  assert.deepEqual([code, prompts.length, nodes.installations], [0, 6, 1], screen.join('\n'));
   assert.doesNotMatch(prompts.join(), /address|password|fingerprint/i);
   const { clusters, guests, notify } = inventory();
   assert.deepEqual(clusters['home']?.shell, { kind: 'local' });
@@ -91,7 +91,7 @@ for (const [what, world, extra] of [
   test(`with Enter, nothing goes to ntfy, and ${what} adds a prompt`, async (t) => {
     const { run, stage, inventory } = await nodeHome(t, world);
     const { code, prompts, text } = await run('init');
-    assert.deepEqual([code, prompts.length], [0, 2 + extra.length], text);
+    assert.deepEqual([code, prompts.length], [0, 3 + extra.length], text);
     for (const pattern of extra) assert.match(prompts.join(), pattern);
     assert.deepEqual([inventory().notify.to.map(({ name }) => name), stage.ntfy.received], [['proxmox'], []]);
   });

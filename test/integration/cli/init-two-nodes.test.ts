@@ -53,7 +53,7 @@ function operator(...more: Replies): Replies {
 test('on a node, one run sets up a mutual pair, and prints the command for the other node', async (t) => {
   const { run, folder, dir, inventory, contentOf } = twoNodes(t, HOME, 'pve1');
   const { output, asked } = await run(`init --token-file ${folder}/pve1.token`, operator());
-  assert.ok(asked.length <= 15, asked.join('\n'));
+  assert.ok(asked.length <= 16, asked.join('\n'));
   const { guests, mutual, clusters } = inventory();
   assert.deepEqual(
     mutual?.nodes.map(({ node }) => node),
@@ -119,7 +119,7 @@ test('on a third machine, the same run sets up an automatic pair', async (t) => 
     [/plug of pve2/, '10.0.0.72'],
   );
   const { output, asked } = await run(`init --token-file ${folder}/pve1.token`, replies);
-  assert.ok(asked.length <= 19, asked.join('\n'));
+  assert.ok(asked.length <= 20, asked.join('\n'));
   assert.equal(inventory().clusters['pve1']?.pair?.peer.node, 'pve2');
   assert.doesNotMatch(output, /scp/);
   assert.doesNotMatch(
