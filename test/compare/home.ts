@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseAllDocuments } from 'yaml';
+import { parseAllDocuments, parseDocument } from 'yaml';
 import type { RunningCopy } from '../../lib/lab/types.ts';
 import { isDrillVmid } from '../../lib/model/copies/drill.ts';
 import { MINUTE_MS } from '../../lib/util/units.ts';
@@ -178,6 +178,14 @@ export class TimedHome {
   breakService(node?: string): void {
     const { labs } = this.stage;
     for (const lab of node === undefined ? labs.all : [labs.of(node)]) lab.breakService('web', node);
+  }
+
+  allowManualFence(node: string): void {
+    const file = join(this.stage.folder, 'inventory', 'home.yaml');
+    const inventory = parseDocument(readFileSync(file, 'utf8'));
+    inventory.addIn(['nodes', node, 'fence'], 'manual');
+    writeFileSync(file, String(inventory));
+    this.stage.note('then', `the owner adds manual to the fence of ${node}`);
   }
 
   fixService(): void {

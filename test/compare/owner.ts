@@ -152,8 +152,14 @@ export class Owner {
     return this.#run(command);
   }
 
-  #run({ line, on }: Command): Promise<Result> {
-    return line.startsWith('proxwarden ') ? this.type(line, on) : this.#onNode(line, on);
+  async #run({ line, on }: Command): Promise<Result> {
+    if (!line.startsWith('proxwarden ')) return this.#onNode(line, on);
+    const result = await this.type(line, on);
+    // The one edit of the inventory that a step asks for in so many words.
+    const node = /confirmation for (\w+); add `- manual` to its fence list/.exec(result.output)?.[1];
+    if (node === undefined) return result;
+    this.#timed.allowManualFence(node);
+    return this.type(line, on);
   }
 
   async #onNode(line: string, on: string | undefined): Promise<Result> {
