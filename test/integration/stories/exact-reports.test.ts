@@ -97,3 +97,13 @@ story('the step of a failed manual move names its cause', {}, async (play) => {
   const { output } = await play.run('failover web');
   assert.match(output, /→ fix the cause on pve2 \(vzstart of CT 1000101 .*QEMU exited with code 1\)/);
 });
+
+story('the step between two automatic attempts names their cause', {}, async (play) => {
+  const received = play.listen();
+  play.breakService('pve1');
+  play.trouble('restore', 40);
+  await play.minutes(25);
+  const steps = received().flatMap(({ text }) => /^→ .*/m.exec(text) ?? []);
+  assert.ok(steps.length > 0);
+  for (const step of steps) assert.match(step, /fix the cause on pve2 \(vzrestore of CT /i);
+});
