@@ -30,7 +30,7 @@ function awaitsConversion(dir: string): boolean {
 /** What a command that writes would be told while this node has not taken over the state; null: nothing. */
 export function upgradeWarning(dir: string, state: State): string | null {
   const refusal = awaitsConversion(dir) ? conversionRefusal(state) : null;
-  return refusal && `${refusal.message}; ${refusal.hint ?? ''}`;
+  return refusal && `${refusal.message}; to change anything, ${refusal.hint ?? ''}`;
 }
 
 /** Why a node with quorum must not convert the state; null: it may, or need not. */
