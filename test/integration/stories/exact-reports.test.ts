@@ -107,3 +107,13 @@ story('the step between two automatic attempts names their cause', {}, async (pl
   assert.ok(steps.length > 0);
   for (const step of steps) assert.match(step, /fix the cause on pve2 \(vzrestore of CT /i);
 });
+
+story('the title names the node without which a failover waits for quorum', {}, async (play) => {
+  await play.home.step('kill pve1');
+  await play.minutes(5);
+  await play.home.step('after /POST .nodes.pve2.lxc vmid=1000101/: in 2s: kill pve2');
+  play.later(7, 'revive pve2');
+  await play.owner.followAlert(2);
+  await play.minutes(14);
+  assert.deepEqual([...play.reader.faults], []);
+});

@@ -196,7 +196,8 @@ function aboutVisibility(
     ({ current, verdict }) =>
       current !== null && unreachable.includes(current.cluster) && verdict?.kind !== 'unhealthy',
   );
-  if (inconclusive !== null || hidesGuest || unreachable.length === views.length) return { kind: 'sight' };
+  if (inconclusive !== null || hidesGuest || unreachable.length === views.length)
+    return failed.length > 0 ? { kind: 'unreachable', name: listed(failed) } : { kind: 'sight' };
   if (unreachable.length > 0) return { kind: 'unreachable', name: listed(unreachable) };
   return {
     kind: 'no-quorum',
@@ -206,9 +207,12 @@ function aboutVisibility(
 
 type Member = Parameters<typeof isEndpointOfNode>[0];
 
-/** The nodes that give no response at all, while another one responds without quorum. */
+/** The nodes that give no response at all, while another one responds without quorum, or is still starting its API. */
 function nodesThatCostQuorum({ quorate, endpoints }: ClusterView, nodes: readonly Member[]): string[] {
-  if (quorate || !endpoints.some(({ ok }) => ok)) return [];
+  const isAnyUp = endpoints.some(
+    ({ ok, failure, silent }) => ok || (failure === 'network' && silent !== true),
+  );
+  if (quorate || !isAnyUp) return [];
   const isSilent = (node: Member): boolean =>
     endpoints.some(({ endpoint, silent }) => silent === true && isEndpointOfNode(node, endpoint));
   return nodes.filter(isSilent).map(({ name }) => name);
