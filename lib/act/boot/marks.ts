@@ -135,8 +135,11 @@ export async function assertNoSignOfLife(
   { from }: FailoverAction,
 ): Promise<void> {
   const { inventory, op, state, runtime } = context;
-  const confirmedAt = state.read().fenceConfirmed[nodeKey(from)]?.at;
-  if (inventory.mutual === undefined || confirmedAt === undefined || op.data.volid === null) return;
+  const { fenceConfirmed, lastSeenOnline } = state.read();
+  const confirmedAt = fenceConfirmed[nodeKey(from)]?.at ?? 0;
+  // A confirmation from before the node was last online is about an earlier outage, whose end has left a sign.
+  const isConfirmed = confirmedAt > (lastSeenOnline[nodeKey(from)] ?? 0);
+  if (inventory.mutual === undefined || !isConfirmed || op.data.volid === null) return;
   const listed = await listBackups(context, copy, storageOf(op.data.volid));
   const now = runtime.clock.now();
   // A sign from a clock that is far ahead would void all later confirmations.
