@@ -35,7 +35,7 @@ export const Incident = z.object({
   /** When a pause or a maintenance last began or ended, or an operation of the owner's ended. */
   answeredAt: z.number().optional(),
   /** When one of the conditions last became due, and when that was as a reminder or with a deadline. */
-  dueAt: z.number().optional(),
+  alertedAt: z.number().optional(),
   remindedAt: z.number().optional(),
   /** By target. */
   sent: z.record(z.string(), Sent),
@@ -140,7 +140,7 @@ export function applyNotice(incidents: Incidents, notice: Notice, state: State):
     if (role === 'cause') incident.cause = notice;
     else if (role === 'event' && at >= (incident.event?.at ?? 0)) incident.event = notice;
     else if (step !== undefined && needKeyOf(notice) !== undefined) {
-      incident.dueAt = at;
+      incident.alertedAt = at;
       if (notice.about?.since !== undefined || step.hasDeadline === true) incident.remindedAt = at;
     }
   }

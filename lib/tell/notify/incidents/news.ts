@@ -44,13 +44,13 @@ export function compare(
  * than an upgrade.
  */
 function sentElsewhere(
-  { sent, dueAt = 0 }: Incident,
+  { sent, alertedAt = 0 }: Incident,
   guest: string,
   { name }: NotifyTarget,
   { state: { needs, containers } }: Progress,
 ): Sent | undefined {
   const { firstFailureAt, lastHealthyAt } = getOwn(containers, guest) ?? {};
-  const knownAt = Math.max(dueAt, getOwn(sent, name)?.at ?? 0, lastHealthyAt ?? 0);
+  const knownAt = Math.max(alertedAt, getOwn(sent, name)?.at ?? 0, lastHealthyAt ?? 0);
   const alerts = ['sight', `container ${guest}`, `down ${guest}`].flatMap((key): Sent[] => {
     const need = getOwn(needs, key);
     const { at = 0, parts } = sentOf(need) ?? {};
