@@ -3,8 +3,10 @@
 import * as z from 'zod';
 
 export const OwnerStep = z.object({
-  /** Equal for steps that ask for the same on the same nodes, whatever their figures. */
-  id: z.string(),
+  /** The gate or the operation that has failed. */
+  cause: z.string(),
+  /** Its identity: its commands, or without any its cause, and the nodes that it is about. */
+  parts: z.array(z.string()),
   /** The failed node that it is about, as `cluster/node`. */
   node: z.string().optional(),
   hasCommand: z.boolean(),
@@ -12,3 +14,14 @@ export const OwnerStep = z.object({
   hasDeadline: z.boolean().optional(),
 });
 export type OwnerStep = z.infer<typeof OwnerStep>;
+
+export function idOf(step: OwnerStep | undefined): string | undefined {
+  return step?.parts.join(', ');
+}
+
+/** After a failed read, the same cause may have only a part of its advice. */
+export function asksNothingNew(step: OwnerStep, earlier: OwnerStep): boolean {
+  return step.cause === earlier.cause
+    ? step.parts.every((part) => earlier.parts.includes(part))
+    : idOf(step) === idOf(earlier);
+}

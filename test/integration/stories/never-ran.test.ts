@@ -69,6 +69,7 @@ for (const kind of KINDS)
       ...FAILED,
       ...RETURN,
       ...RECOVERED,
+      'cron 2',
       'expect 1 mails of /never ran/',
       'expect audit web by-hand',
       'run backup web',

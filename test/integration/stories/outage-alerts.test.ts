@@ -194,6 +194,7 @@ story('no notification is about a copy that never ran', { gigabytes: 20 }, async
 });
 
 story('a move that has failed is not called cancelled, apart from its JSON status', {}, async (play) => {
+  play.edit(['notify', 'to', 0, 'when'], ['failover']);
   const received = play.listen();
   play.trouble('restore', 12);
   play.breakService('pve1');

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Operation } from '../../../lib/model/operation.ts';
-import type { OwnerStep } from '../../../lib/model/owner-step.ts';
+import { idOf, type OwnerStep } from '../../../lib/model/owner-step.ts';
 import type { Kind } from '../../../lib/tell/notify/facts/catalogue.ts';
 import { stepOf } from '../../../lib/tell/notify/facts/items.ts';
 import { createNotice, type Notice } from '../../../lib/tell/notify/facts/notices.ts';
@@ -17,6 +17,7 @@ const ago = (minutes: number): number => NOW - minutes * MINUTE_MS;
 
 const UNLOCK = stepOf({ next: 'run `pct unlock 101` on pve1' }, 'lock');
 const MOVE = stepOf({ next: 'run `proxwarden failover web`' }, 'auto');
+const START = stepOf({ next: 'run `pct start 101` on pve1, or `proxwarden failover web`' }, 'auto');
 const MOUNT = stepOf({ next: 'make the backup storage available again' }, 'backup');
 const NODE = stepOf({ next: 'run `proxwarden failover --node pve1`' }, '', { failedNode: 'home/pve1' });
 
@@ -39,7 +40,7 @@ const working = (minutes: number, dueIn?: number) => ({
 const asked = (step: OwnerStep, minutes: number, given = [step]) => ({
   at: ago(minutes),
   step,
-  given: given.map(({ id }) => id),
+  given: given.map((each) => idOf(each) ?? ''),
 });
 const promised = (minutes: number, holds = 20) => ({
   at: ago(minutes),
@@ -66,6 +67,9 @@ const CASES = [
   ['a failure is reported at once', undefined, { unseenSince: NOW }, 'first', CAUSE],
   ['an incident without an update has no message', undefined, {}, null],
   ['a step follows a promise at once', promised(0), asking(MOUNT), 'step'],
+  ['a part of the last step is no news', asked(START, 9), asking(MOVE, 5), null],
+  ['it is with another cause', asked(START, 9), asking({ ...MOVE, cause: 'cooldown' }), 'step'],
+  ['a further command is', asked(MOVE, 9), asking(START), 'step'],
   ['the same step is no news', asked(MOVE, 60), asking(MOVE, 60), null],
   [
     'the same step is news after the owner has acted',
@@ -158,13 +162,13 @@ for (const [title, last, standing, expected, incident = {}, hasNodeReturned = fa
   });
 
 test('the identity of a step includes its nodes, but not its words or figures', () => {
-  const idOf = (next: string, subjects: string[] = []): string => stepOf({ next }, 'target', { subjects }).id;
-  assert.equal(idOf('free 3 GiB', ['home/pve2']), idOf('delete 4 GiB', ['home/pve2']));
-  assert.notEqual(idOf('free 3 GiB', ['home/pve2']), idOf('free 3 GiB', ['home/pve3']));
-  assert.notEqual(idOf('run `pct unlock 101` on pve1'), idOf('run `pct unlock 101` on pve2'));
-  assert.notEqual(idOf('`proxwarden failover --node pve1`'), idOf('`proxwarden failover --node pve2`'));
+  const id = (next: string, subjects: string[] = []) => idOf(stepOf({ next }, 'target', { subjects }));
+  assert.equal(id('free 3 GiB', ['home/pve2']), id('delete 4 GiB', ['home/pve2']));
+  assert.notEqual(id('free 3 GiB', ['home/pve2']), id('free 3 GiB', ['home/pve3']));
+  assert.notEqual(id('run `pct unlock 101` on pve1'), id('run `pct unlock 101` on pve2'));
+  assert.notEqual(id('`proxwarden failover --node pve1`'), id('`proxwarden failover --node pve2`'));
   assert.equal(
-    idOf('`proxwarden failover web --accept-data-loss 5h`'),
-    idOf('`proxwarden failover web --accept-data-loss 6h`'),
+    id('`proxwarden failover web --accept-data-loss 5h`'),
+    id('`proxwarden failover web --accept-data-loss 6h`'),
   );
 });

@@ -62,7 +62,8 @@ export function stepOf(
   );
   const places = new Set([failedNode ?? [], subjects, remedies.map(({ subject }) => subject)].flat());
   return {
-    id: redact([...(commands.length > 0 ? commands : [cause]), ...places].join(', ')),
+    cause,
+    parts: [...(commands.length > 0 ? commands : [cause]), ...places].map((part) => redact(part)),
     ...(failedNode === undefined ? {} : { node: failedNode }),
     hasCommand: commands.length > 0,
   };

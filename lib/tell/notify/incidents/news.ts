@@ -1,6 +1,7 @@
 /** Derives a target's next message from an incident, and records what a delivered message has said. Pure. */
 
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
+import { idOf } from '../../../model/owner-step.ts';
 import { sentOf } from '../../../model/state/need.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { claimsOf } from '../facts/items.ts';
@@ -59,7 +60,7 @@ function sentElsewhere(
     const node = claims.find(({ condition }) => condition === 'node-down')?.subject ?? undefined;
     if (key === 'sight')
       return guestsOf({ ...need, claims }).includes(guest)
-        ? [{ at, step: need.step ?? { id: key, node, hasCommand: true }, given: [] }]
+        ? [{ at, step: need.step ?? { cause: key, parts: [key], node, hasCommand: true }, given: [] }]
         : [];
     return need.step !== undefined && at >= (firstFailureAt ?? Infinity)
       ? [{ at, step: need.step, given: [] }]
@@ -148,6 +149,7 @@ export function recordMessage(
     if (notice === undefined && !withdraws) continue;
     const given = last === undefined || standing.answeredAt > last.at ? [] : last.given;
     const { step, next, remedies = [], about } = notice ?? {};
+    const id = idOf(step) ?? '';
     incident.sent[target.name] =
       step === undefined
         ? { at: now, until: Math.max(now + HOLD_MS, about?.dueAt ?? 0), given }
@@ -155,8 +157,7 @@ export function recordMessage(
             at: now,
             step,
             next: remedies.length === 0 ? next : undefined,
-            given:
-              step.id === last?.step?.id && given.length > 0 ? given : [...given, step.id].slice(-GIVEN_MAX),
+            given: id === given.at(-1) ? given : [...given, id].slice(-GIVEN_MAX),
           };
   }
 }

@@ -1,6 +1,6 @@
 /** Compares an incident with the last message that has reached a target, and says why another is sent. Pure. */
 
-import type { OwnerStep } from '../../../model/owner-step.ts';
+import { asksNothingNew, idOf, type OwnerStep } from '../../../model/owner-step.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import { HOLD_MS, needKeyOf, type Notice } from '../facts/notices.ts';
 import type { Incident, Sent } from './incident.ts';
@@ -65,11 +65,11 @@ function reasonForStep(
   // The owner's own pause is no news.
   if (isPaused) return null;
   if (answeredAt > last.at) return afterGap('step');
-  if (step.id === last.step.id) return null;
+  if (asksNothingNew(step, last.step)) return null;
   // Each return of an earlier step must last three times as long as the one before: 3, 9, 27 minutes and so on.
   const returns = last.given.length - new Set(last.given).size;
   const isFirm = step.hasCommand && needKeyOf(asking) !== undefined;
-  const settleMs = last.given.includes(step.id) ? SETTLE_MS * 3 ** returns : isFirm ? 0 : SETTLE_MS;
+  const settleMs = last.given.includes(idOf(step) ?? '') ? SETTLE_MS * 3 ** returns : isFirm ? 0 : SETTLE_MS;
   return isWithin(settleMs - 1, asking.at) ? null : afterGap('step');
 }
 

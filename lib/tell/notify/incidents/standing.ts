@@ -5,6 +5,7 @@ import { expectedArrivals } from '../../../decide/times/forecast.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import { kindOf } from '../../../model/conditions.ts';
 import type { Operation } from '../../../model/operation.ts';
+import { idOf } from '../../../model/owner-step.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
 import { getOwn, groupBy } from '../../../util/lists.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
@@ -114,7 +115,7 @@ export function applyFindings(incidents: Incidents, findings: Findings, progress
     if ((incident.polledAt ?? -1) < changedAt) incident.polledAt = seenAt;
     const [before, notice] = [incident.asking, found.get(guest)?.[0]?.notice];
     const isSame =
-      before && notice && before.step?.id === notice.step?.id && rankOf(before) === rankOf(notice);
+      before && notice && idOf(before.step) === idOf(notice.step) && rankOf(before) === rankOf(notice);
     if (isSame !== true) incident.asking = notice;
   }
 }

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
+import { idOf } from '../../../model/owner-step.ts';
 import { getOwn, groupBy } from '../../../util/lists.ts';
 import { asOf, needKeyOf, Notice, withNeed } from '../facts/notices.ts';
 import type { Progress } from '../facts/progress.ts';
@@ -148,10 +149,10 @@ export function queueNews(
 
 /** A queued step keeps its place and its retries, since its text is renewed at the delivery. So does a failed promise. */
 function isQueued(news: readonly Notice[], queued: readonly OutboxEntry[]): boolean {
-  const id = news.at(-1)?.step?.id;
+  const id = idOf(news.at(-1)?.step);
   if (id !== undefined)
     return (
-      queued.some(({ notice }) => notice.step?.id === id) &&
+      queued.some(({ notice }) => idOf(notice.step) === id) &&
       (news.length === 1 || queued.some(({ isDerived }) => isDerived === true))
     );
   const derived = queued.filter(({ isDerived }) => isDerived === true);
