@@ -10,8 +10,8 @@ export const OwnerStep = z.object({
   /** The failed node that it is about, as `cluster/node`. */
   node: z.string().optional(),
   hasCommand: z.boolean(),
-  /** Unless the owner intervenes in time, ProxWarden does something that loses data. */
-  hasDeadline: z.boolean().optional(),
+  /** Data is at stake until the owner acts, so the message waits for nothing. */
+  risksData: z.boolean().optional(),
 });
 export type OwnerStep = z.infer<typeof OwnerStep>;
 

@@ -184,8 +184,9 @@ export function createNotifier({
     // A notice that has joined since may be an alarm, which needs the message's own title and buttons.
     const isRetry = entries.every((entry) => entry.delivered !== undefined);
     const delivered = new Set(isRetry ? first?.delivered : []);
+    const [current, before] = [asOfNow(news), delivered.size];
+    const recordCurrent = (incidents: Incidents): void => record(incidents, target, current);
     try {
-      const current = asOfNow(news);
       if (target === CLUSTER_LOG)
         failures.push(...(await logTitle(composeMessage(current, runtime.clock.now()), runtime, signal)));
       else if (mailedAt === undefined)
@@ -195,7 +196,7 @@ export function createNotifier({
         );
       else if (await isMailQueued(mailedAt, runtime, signal))
         throw new MailQueuedError(mailedAt, first?.failedBesideMail);
-      outbox.settle(entries, null, {}, (incidents) => record(incidents, target, current));
+      outbox.settle(entries, null, {}, recordCurrent);
     } catch (error) {
       const why = messageOf(error);
       failures.push(why);
@@ -204,8 +205,14 @@ export function createNotifier({
           ? { mailedAt: { [ownHost()]: error.sentAt }, failedBesideMail: error.failure }
           : undefined;
       const arrived = delivered.size === 0 ? undefined : { delivered: [...delivered] };
-      for (const { notice } of outbox.settle(entries, why, mailed ?? arrived))
-        failures.push(`gave up notifying ${target.name} of "${notice.title}"`);
+      // One refused recipient must not keep the others from their next message.
+      const lost = outbox.settle(
+        entries,
+        why,
+        mailed ?? arrived,
+        delivered.size > before ? recordCurrent : undefined,
+      );
+      for (const { notice } of lost) failures.push(`gave up notifying ${target.name} of "${notice.title}"`);
     }
   }
 

@@ -1,7 +1,7 @@
 /** One outage is one incident, and the newest message is the one to obey (invariant 18). */
 
 import assert from 'node:assert/strict';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { Claim } from '../../../lib/model/items.ts';
@@ -66,8 +66,9 @@ story('the end of a pause does not advise ending it', { nodes: 3 }, async (play)
 
 story(
   'the end of a maintenance brings back the step of a guest that is still down',
-  { room: 0.6, gigabytes: 20 },
+  { room: 0.3, gigabytes: 20 },
   async (play) => {
+    await play.minutes(20);
     await play.home.step('break web');
     const before = play.listen();
     await play.minutes(12);
@@ -81,6 +82,43 @@ story(
     assert.equal(stepOf(received().at(-1) ?? assert.fail('no alert')), step);
   },
 );
+
+story('a forgotten maintenance of a guest that is down is reported', {}, async (play) => {
+  play.edit(['defaults', 'failover', 'auto'], false);
+  await play.home.step('break web');
+  await play.minutes(8);
+  await play.run('maintenance web --for 2d');
+  await play.minutes(2);
+  const received = play.listen();
+  await play.home.step('wait 24h', 'cron 3');
+  assert.deepEqual(received().at(-1)?.commands, ['proxwarden maintenance end web']);
+});
+
+story('a guest that is renamed while it is down gets its step again', { nodes: 3 }, async (play) => {
+  play.edit(['defaults', 'failover', 'auto'], false);
+  const received = play.listen();
+  await play.home.step('break web');
+  await play.minutes(8);
+  const file = join(play.stage.folder, 'inventory', 'home.yaml');
+  writeFileSync(file, readFileSync(file, 'utf8').replace('  web:', '  shop:'));
+  await play.home.step('cron 3');
+  assert.deepEqual(
+    received().flatMap(({ commands }) => commands.filter((line) => line.startsWith('proxwarden'))),
+    ['proxwarden failover web', 'proxwarden failover shop'],
+  );
+});
+
+story('starts that keep failing withdraw no step', {}, async (play) => {
+  play.edit(['defaults', 'failover'], { autoRestart: true, verify: '5m', restoreStorage: 'local-lvm' });
+  const received = play.listen();
+  await play.home.step('break web');
+  for (let crash = 0; crash < 3; crash += 1) {
+    await play.home.step('crash 101');
+    await play.minutes(25);
+  }
+  const steps = received().map(stepOf);
+  assert.ok(steps.slice(steps.findIndex(Boolean)).every(Boolean), titlesOf(received()).join('\n'));
+});
 
 story('attempts that keep failing with the same step send nothing', { gigabytes: 20 }, async (play) => {
   const received = play.listen();

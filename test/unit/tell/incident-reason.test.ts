@@ -65,6 +65,16 @@ const ANNOUNCED = {
 
 const CASES = [
   ['a failure is reported at once', undefined, { unseenSince: NOW }, 'first', CAUSE],
+  ['a failure is news after a doubt', asked(MOUNT, 5), {}, 'first', CAUSE],
+  ['it is no news after the alert about its node', asked(NODE, 5), {}, null, CAUSE],
+  ['it is once that node has returned', asked(NODE, 5), {}, 'first', CAUSE, true],
+  ['it is no news beside a step that was sent', asked(MOVE, 1), asking(MOVE, 1), null, CAUSE],
+  [
+    'two copies are news in a pause',
+    asked(MOVE, 1),
+    { ...asking({ ...UNLOCK, risksData: true }), isPaused: true },
+    'step',
+  ],
   ['an incident without an update has no message', undefined, {}, null],
   ['a step follows a promise at once', promised(0), asking(MOUNT), 'step'],
   ['a part of the last step is no news', asked(START, 9), asking(MOVE, 5), null],
@@ -80,9 +90,9 @@ const CASES = [
   ['a reminder repeats the step', asked(MOVE, 240), asking(MOVE, 240), 'reminder', { remindedAt: NOW }],
   ['a reminder keeps its distance', asked(MOVE, 1), asking(MOVE, 1), 'soon', { remindedAt: NOW }],
   [
-    'a deadline waits for nothing',
+    'a loss of data waits for nothing',
     asked(MOVE, 1),
-    asking({ ...MOVE, hasDeadline: true }),
+    asking({ ...MOVE, risksData: true }),
     'reminder',
     { remindedAt: NOW },
   ],

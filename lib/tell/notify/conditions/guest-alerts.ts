@@ -203,7 +203,8 @@ function alertOf(
   );
   const { cause: _cause, nodes: _nodes, ...first } = all[0] ?? {};
   const isHarmless = !isStuck && all.every((why) => why.isHarmless === true);
-  const isAboutOutage = isFailing && (isStuck || CHOICES.has(all[0]?.about?.kind));
+  const isChoice = CHOICES.has(all[0]?.about?.kind);
+  const isAboutOutage = isFailing && (isStuck || isChoice);
   // A leftover is news once the outage has ended.
   const parts = all
     .filter((why) => !isAboutOutage || why.isHarmless !== true)
@@ -211,7 +212,7 @@ function alertOf(
   const failedNode = all[0]?.action?.place ?? failedNodeOf(all[0]?.about);
   const step = {
     ...stepOf({ next, remedies }, cause, { subjects: [...nodes, ...parts], failedNode }),
-    ...(parts.includes(FALLBACK_PART) ? { hasDeadline: true } : {}),
+    ...(isChoice || parts.includes(FALLBACK_PART) ? { risksData: true } : {}),
   };
   // The step may contain that of another reason.
   const withoutStep = ({ text, next: own = next }: AlertReason): string =>

@@ -34,7 +34,7 @@ export const Incident = z.object({
   polledAt: z.number().optional(),
   /** When a pause or a maintenance last began or ended, or an operation of the owner's ended. */
   answeredAt: z.number().optional(),
-  /** When one of the conditions last became due, and when that was as a reminder or with a deadline. */
+  /** When one of the conditions last became due, and when that was as a reminder or with a risk to data. */
   alertedAt: z.number().optional(),
   remindedAt: z.number().optional(),
   /** By target. */
@@ -60,8 +60,15 @@ const ENDS: ReadonlySet<string> = new Set<Kind>([
   'moved',
   'failed-back',
 ]);
-/** These answer the owner, or may withdraw a step. */
-const OWN: ReadonlySet<string> = new Set<Kind>(['request', 'node-back', 'not-moved', 'not-moved-back']);
+/** These answer the owner, may withdraw a step, or say why an outage gets no other message. */
+const OWN: ReadonlySet<string> = new Set<Kind>([
+  'request',
+  'node-back',
+  'not-moved',
+  'not-moved-back',
+  'maintenance',
+  'again',
+]);
 
 export function roleOf(notice: Notice): Role {
   const { topic, urgency, about, step } = notice;
@@ -128,6 +135,9 @@ export function applyNotice(incidents: Incidents, notice: Notice, state: State):
     if (hasEnded(state, guest)) return false;
     if (role === 'cause') return true;
     const { down = false, lastHealthyAt } = getOwn(state.containers, guest) ?? {};
+    // The reminder of an urgent alert gives way only to another step.
+    if (role === 'aside' && notice.urgency === 'urgent')
+      return getOwn(incidents, guest)?.asking !== undefined;
     if (role === 'aside') return Object.hasOwn(incidents, guest) || (down && !isHealthy(state, guest));
     if (isHealthy(state, guest)) return false;
     if (role !== 'event') return step !== undefined;
@@ -141,7 +151,7 @@ export function applyNotice(incidents: Incidents, notice: Notice, state: State):
     else if (role === 'event' && at >= (incident.event?.at ?? 0)) incident.event = notice;
     else if (step !== undefined && needKeyOf(notice) !== undefined) {
       incident.alertedAt = at;
-      if (notice.about?.since !== undefined || step.hasDeadline === true) incident.remindedAt = at;
+      if (notice.about?.since !== undefined || step.risksData === true) incident.remindedAt = at;
     }
   }
   return role;

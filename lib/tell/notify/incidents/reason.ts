@@ -14,13 +14,13 @@ export const SETTLE_MS = 3 * MINUTE_MS;
 export const TOLERANCE_MS = 10 * MINUTE_MS;
 
 export type Reason =
-  /** The target has had no message about this outage. */
+  /** The target has had no message about this outage, or only about a doubt. */
   | 'first'
   /** The owner has another step to take, or must take the same one again. */
   | 'step'
   /** A node has failed. */
   | 'node'
-  /** The step is due for a reminder, or has a new deadline. */
+  /** The step is due for a reminder, or announces a loss of data again. */
   | 'reminder'
   /** The last step no longer applies, and ProxWarden is recovering the guest. */
   | 'withdrawn'
@@ -42,13 +42,21 @@ export interface Comparison {
 export function reasonToSend(comparison: Comparison): Reason | 'soon' | null {
   const { incident, standing, last, now } = comparison;
   const { asking, unseenSince, mayWait } = standing;
-  if (last === undefined && incident.cause !== undefined) return 'first';
+  if (incident.cause !== undefined && isCauseNews(incident.cause, comparison)) return 'first';
   // The next poll may have a better step than the failed operation, or none.
   if (mayWait && unseenSince !== undefined && now - unseenSince < SETTLE_MS) return 'soon';
   if (last === undefined) return (asking ?? incident.event) === undefined ? null : 'first';
   return asking?.step === undefined
     ? reasonForPromise(last, comparison)
     : reasonForStep(asking, asking.step, last, comparison);
+}
+
+/** The alert about a failed node has named its guests, and an owner who has confirmed that failure knows. */
+function isCauseNews({ at }: Notice, { standing, last, hasNodeReturned, now }: Comparison): boolean {
+  if (last === undefined) return true;
+  const { asking, operation, dueAt, answeredAt } = standing;
+  const isKnown = (last.step?.node !== undefined && !hasNodeReturned) || now - answeredAt < HOLD_MS;
+  return at > last.at && now - at < SETTLE_MS && !isKnown && (asking ?? operation ?? dueAt) === undefined;
 }
 
 function reasonForStep(
@@ -61,7 +69,8 @@ function reasonForStep(
   const afterGap = (reason: Reason): Reason | 'soon' => (isWithin(STEP_GAP_MS, last.at) ? 'soon' : reason);
   if (last.step === undefined) return 'step';
   if (step.node !== undefined && step.node !== last.step.node) return 'node';
-  if (remindedAt > last.at) return step.hasDeadline === true ? 'reminder' : afterGap('reminder');
+  if (remindedAt > last.at) return step.risksData === true ? 'reminder' : afterGap('reminder');
+  if (step.risksData === true && !asksNothingNew(step, last.step)) return 'step';
   // The owner's own pause is no news.
   if (isPaused) return null;
   if (answeredAt > last.at) return afterGap('step');

@@ -27,7 +27,7 @@ export interface Standing {
   readonly answeredAt: number;
   /** When an operation or the owner last changed something, if no poll has seen the result yet. */
   readonly unseenSince: number | undefined;
-  /** A failover has failed in this outage, so the start of another does not show that an obstacle is gone. */
+  /** A recovery of this kind has failed in this outage, so the start of another does not show that an obstacle is gone. */
   readonly isRetrying: boolean;
   readonly isPaused: boolean;
   /** An alert says that a cluster is out of sight or lacks quorum, which may be what holds up the operation. */
@@ -48,6 +48,7 @@ export function standingOf(incident: Incident, guest: string, progress: Progress
   ];
   const isSeen = polledAt >= changedAt;
   const isIdle = operation === undefined && dueAt === undefined;
+  const isInPlace = operation !== undefined && operation.kind !== 'failover';
   const failure = isIdle && event?.step !== undefined && event.at >= answeredAt ? event : undefined;
   return {
     asking: (isSeen ? asking : undefined) ?? failure,
@@ -55,7 +56,7 @@ export function standingOf(incident: Incident, guest: string, progress: Progress
     dueAt,
     answeredAt,
     unseenSince: isSeen || !isIdle ? undefined : changedAt,
-    isRetrying: (undone?.at ?? 0) > (lastHealthyAt ?? 0),
+    isRetrying: (undone?.at ?? 0) > (lastHealthyAt ?? 0) || (isInPlace && event !== undefined),
     isOutOfSight: state.needs['sight']?.toldAt != null && state.needs['sight'].dormant !== true,
     isPaused: state.paused !== null,
     mayWait: (measuredIntervalMs(state.recentRuns) ?? Infinity) <= RARE_RUNS_MS,
@@ -93,6 +94,8 @@ export interface Findings {
   readonly readAt: number;
   /** The guests whose operations its run has waited for, so that it knows their outcome. */
   readonly concluded: readonly string[];
+  /** The guests that the other instance of a mutual pair is working on. */
+  readonly withPeer: readonly string[];
 }
 
 /** Of two conditions, that of the node explains the other, and an obstacle explains a long outage. */
@@ -117,5 +120,8 @@ export function applyFindings(incidents: Incidents, findings: Findings, progress
     const isSame =
       before && notice && idOf(before.step) === idOf(notice.step) && rankOf(before) === rankOf(notice);
     if (isSame !== true) incident.asking = notice;
+    // What has failed here is no news beside the other instance's messages. A condition replaces its step for good.
+    if (findings.withPeer.includes(guest)) delete incident.event;
+    else if (notice !== undefined) delete incident.event?.step;
   }
 }

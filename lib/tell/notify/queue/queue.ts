@@ -117,7 +117,10 @@ export function queueNews(
 ): Set<string> {
   for (const guest of Object.keys(outbox.incidents))
     if (hasEnded(progress.state, guest)) delete outbox.incidents[guest];
-  const entries = outbox.waiting.filter((entry) => entry.target === target.name);
+  // What has partly arrived counts as sent, and only awaits its retries.
+  const entries = outbox.waiting.filter(
+    (entry) => entry.target === target.name && entry.delivered === undefined,
+  );
   const queued = groupBy(
     entries.flatMap((entry) => guestsOf(entry.notice).map((guest) => ({ guest, entry }))),
     ({ guest }) => guest,
