@@ -63,14 +63,18 @@ export function buildFallbackInventory({
   placesOf,
   renamed = [],
 }: FallbackInput): Inventory {
-  const sources = before.files.map(({ file, data }) => ({ file, text: JSON.stringify(data) }));
+  const earlierName = (name: unknown): string | undefined => renamed.find(({ to }) => to === name)?.from;
+  const sources = before.files.map(({ file, data }) => ({
+    file,
+    text: JSON.stringify({ ...data, cluster: earlierName(data['cluster']) ?? data['cluster'] }),
+  }));
   const old = assembleInventory(
     { ...folder, sources, problems: [] },
     new LenientFinder(folder.root, allowedPrograms(env)),
   );
   const withEarlierNames = folder.sources.map((source) => {
     const data = renamed.length === 0 ? undefined : readYaml(source.file, source.text).data;
-    const cluster = renamed.find(({ to }) => to === data?.['cluster'])?.from;
+    const cluster = earlierName(data?.['cluster']);
     return cluster === undefined ? source : { ...source, text: JSON.stringify({ ...data, cluster }) };
   });
   const now = assembleInventory(

@@ -72,19 +72,15 @@ export class RenamedClusterError extends InventoryError {
   }
 }
 
-/** Throws RenamedClusterError, but only if the last valid inventory can stand in with the earlier name. */
-export function assertClusterNames(opened: OpenedInventory, folders: RunDirs, runtime: Runtime): void {
-  const { inventory } = opened;
-  const { local } = stateLocation(folders.state);
+/**
+ * Throws RenamedClusterError, but only if a last valid inventory can stand in. Unchanged files are no excuse: this host
+ * may have been off while the cluster had another name.
+ */
+export function assertClusterNames({ inventory }: OpenedInventory, folders: RunDirs, runtime: Runtime): void {
   try {
-    if (isInventoryStored(local, inventoryStamp(opened, folders))) return;
-    const names =
-      readStoredInventory(local, folders.inventory)?.files.map(({ data }) => data['cluster']) ?? [];
-    if (names.every((name) => typeof name !== 'string' || Object.hasOwn(inventory.clusters, name))) return;
     const running = openOperations(folders.state, { clock: runtime.clock, ...runtime.runner }).running();
-    const renamed = renamedClusters(inventory, openLatestState(folders.state, runtime).read(), running)
-      .filter(({ from }) => names.includes(from))
-      .map(({ from, to }) => ({
+    const renamed = renamedClusters(inventory, openLatestState(folders.state, runtime).read(), running).map(
+      ({ from, to }) => ({
         from,
         to,
         problem: {
@@ -95,8 +91,11 @@ export function assertClusterNames(opened: OpenedInventory, folders: RunDirs, ru
           message: `cannot be renamed to ${to} during a failover, or while a guest has a copy`,
           fix: `change the name back to ${from}`,
         },
-      }));
-    if (renamed.length > 0) throw new RenamedClusterError(renamed);
+      }),
+    );
+    const { local } = stateLocation(folders.state);
+    if (renamed.length > 0 && readStoredInventory(local, folders.inventory) !== null)
+      throw new RenamedClusterError(renamed);
   } catch (error) {
     // A command that needs the state reports its problems itself.
     if (!(error instanceof StateError) && errnoOf(error) === undefined) throw error;

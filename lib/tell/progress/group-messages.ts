@@ -47,18 +47,26 @@ export function groupDetails(group: Group): string[] {
 
 type Group = Pick<MessageGroup<GuestMessage>, 'all'> & Partial<MessageGroup<GuestMessage>>;
 
+/** Reasons that differ only in this beginning are the same. */
+const OWN_LABEL = /^(CT|VM) \d+ (on \S+ )?was /;
+
 /** The reasons, for each guest if they differ. */
 export function reasonsOf({ all, subject }: Group): string[] {
   // A title about a node does not name the guests.
   const areNamed = subject !== null || all.every(({ container }) => container === null);
-  const reasons = new Map<string, string[]>();
-  for (const { text, container } of all)
-    if (text !== '') reasons.set(text, [...(reasons.get(text) ?? []), container ?? '']);
-  return [...reasons].map(([text, names]) =>
-    (reasons.size === 1 && areNamed) || names.some((name) => name === '' || text.startsWith(`${name} `))
-      ? text
-      : `${listed(names)}: ${text}`,
+  const reasons = groupBy(
+    all.filter(({ text }) => text !== ''),
+    ({ text }) => text.replace(OWN_LABEL, 'they were '),
   );
+  return [...reasons].map(([shared, group]) => {
+    const names = group.map(({ container }) => container ?? '');
+    const [first = shared, ...others] = new Set(group.map(({ text }) => text));
+    const text = others.length === 0 ? first : shared;
+    return (reasons.size === 1 && areNamed) ||
+      names.some((name) => name === '' || text.startsWith(`${name} `))
+      ? text
+      : `${listed(names)}: ${text}`;
+  });
 }
 
 /** The next steps. `failover`, `failback` and `cleanup` take several names, so the guests share one command. */
