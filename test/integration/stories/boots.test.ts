@@ -271,3 +271,13 @@ describe('a silent ProxWarden keeps no guest down', () => {
     assert.ok(await house.runWithin(2, 'dns'));
   });
 });
+
+story('a proxy that passes one check of a failed guest is no version of it', 'QDevice', async (house) => {
+  house.home.editor.change('db', (entry) =>
+    entry.replace(/ {4}checks:[^]*?(?=\n {4}\w|$)/, '    checks: [tcp:10.0.0.102:80, tcp:10.0.0.121:80]\n'),
+  );
+  await house.step(3, 'kill pve2', 6);
+  assert.deepEqual(lines(house), ['proxwarden failover --node pve2']);
+  await house.obey('pve1');
+  assert.deepEqual(house.where('db', 'media'), ['pve1/1000102', 'pve1/121']);
+});
