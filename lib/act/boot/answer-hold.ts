@@ -23,7 +23,7 @@ import { groupBy } from '../../util/lists.ts';
 import type { ActContext } from '../operation/context.ts';
 import { hostBootTime } from '../two-nodes/marker-rule.ts';
 import { loneNodeOf, searchBackups, type BackupSearch, type Minority } from '../two-nodes/newer-copies.ts';
-import { awaitsWitness, clearBoot, heldMinority } from './held-node.ts';
+import { awaitsConversion, awaitsWitness, clearBoot, heldMinority } from './held-node.ts';
 import { leaveSignOfLife, rewriteNotes } from './marks.ts';
 
 export interface BootResult {
@@ -60,7 +60,8 @@ export async function applyBootRule(
     return { held: [], blocked: await blockOnOutdatedNodes(context, situation), hasAnswered: false };
 
   const bootedAt = await hostBootTime(runtime);
-  const due = dueCopies(situation, own);
+  // A converted state could win the database, so it needs a witness for the guests that have started too.
+  const due = dueCopies(situation, own, minority !== null && awaitsConversion());
   const witness: Witness =
     minority !== null && search !== null
       ? await storageWitness(context, situation, { ...minority, ...search, due, bootedAt }, isAnswered)

@@ -22,7 +22,11 @@ const SHARED_STATE = dirname(MARKER_PREFIX);
 function askingMembers(stateDir: string, { localNode }: Runtime): Members | null {
   const members = localNode === undefined ? null : quorateMembers(stateDir);
   if (members === null || !lacksMajority(members)) return null;
-  return localNode?.isHolding() === true || hasEarlierFormat(SHARED_STATE) ? members : null;
+  return localNode?.isHolding() === true || awaitsConversion() ? members : null;
+}
+
+export function awaitsConversion(): boolean {
+  return hasEarlierFormat(SHARED_STATE);
 }
 
 /** Null: this host is no such node. The session may be on the shared state, or on its local record. */

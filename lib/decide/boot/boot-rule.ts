@@ -51,9 +51,11 @@ export interface HeldGuest {
   readonly asksOwner: boolean;
 }
 
+/** `withCurrent`: each current copy counts, even if it runs or has onboot=0. */
 export function dueCopies(
   { inventory, observation, state }: Situation,
   { cluster, node }: Target,
+  withCurrent = false,
 ): DueCopy[] {
   return Object.values(inventory.guests).flatMap((guest) => {
     if (guest.mode !== 'protect') return [];
@@ -65,7 +67,8 @@ export function dueCopies(
       if (copy.cluster !== cluster || copy.node !== node || altered.includes(copy) || !isListed(copy))
         return [];
       const { onboot = true, status } = detailOfCopy(observation, copy) ?? {};
-      return onboot && status !== 'running' ? [{ guest, copy, copies }] : [];
+      const isDue = (onboot && status !== 'running') || (withCurrent && copy === current);
+      return isDue ? [{ guest, copy, copies }] : [];
     });
   });
 }
@@ -81,7 +84,9 @@ export function decideBoot(boot: BootCase, due: DueCopy): BootVerdict {
   const why = newer === null ? boot.doubtAbout(due) : `${newer.node} has a newer copy, and does not respond`;
   if (why === null) return { kind: 'start' };
   // The other node may be running without quorum, or be reachable only for its clients.
-  const isServed = observation.probes[guest.name]?.some(({ ok }) => ok) === true;
+  const isServed =
+    detailOfCopy(observation, copy)?.status !== 'running' &&
+    observation.probes[guest.name]?.some(({ ok }) => ok) === true;
   if (isServed && isAnswered) return { kind: 'block', why: 'something else passes its checks' };
   if (isServed && inventory.mutual === undefined) return { kind: 'wait', why, asksOwner: true };
   const isOver = isAnswered || (isNeeded && upMs >= ANSWER_SECONDS * 1000);

@@ -92,6 +92,15 @@ describe('an upgraded node that boots alone', { skip }, () => {
     assert.equal(format('pve1'), 1);
   });
 
+  test('asks the owner if its guests have started without a witness, and leaves their onboot alone', async (t) => {
+    const { play, format, titles } = await halfUpgraded(t);
+    await play(...POWER_CUT, 'unmount nas', 'revive pve1', 'wait 5m', 'expect running web on pve1', 4);
+    assert.equal(format('pve1'), 1);
+    assert.deepEqual(titles(), ['web is not protected']);
+    await play('as pve1', 'run reconcile --end-hold', 'expect exit 0', 2, 'expect onboot 101 on');
+    assert.equal(format('pve1'), 2);
+  });
+
   test('takes over after a missed failover if the owner gives the other node up', async (t) => {
     const { play, format } = await halfUpgraded(t);
     await play(

@@ -141,6 +141,9 @@ function noWitnessAlert(
   const [others, peer] = [listed(absent), { cluster, node: absent[0] ?? '' }];
   const waiting = held.filter(({ asksOwner }) => asksOwner);
   const names = waiting.map(({ name }) => name);
+  // They have started without ProxWarden, and only the conversion of the state waits.
+  const running = observation.clusters[cluster]?.details.filter(({ status }) => status === 'running') ?? [];
+  const areUp = waiting.length > 0 && waiting.every(({ vmid }) => running.some((each) => each.vmid === vmid));
   const step = absent.length === 1 ? failOver({ inventory, observation }, peer, { runOn: node }) : null;
   const isResponding = absent.some((name) => hasResponded(observation, { cluster, node: name }));
   const condition = `no guest was failed over since ${node} went down`;
@@ -157,8 +160,11 @@ function noWitnessAlert(
   return {
     key: `boot-hold ${node}`,
     container: null,
-    about: peerGuests.length === 0 ? {} : lastBackupOf(state, peerGuests, observation.at),
-    text: `${node} has booted without ${others}, and cannot rule out a failover of its guests, because ${listed([...new Set(waiting.map(({ why }) => why))])}. Waiting: ${listed(names, LIST_MAX)}${down}`,
+    about: {
+      ...(areUp ? { kind: 'unprotected', guests: names } : {}),
+      ...(peerGuests.length === 0 ? {} : lastBackupOf(state, peerGuests, observation.at)),
+    },
+    text: `${node} has booted without ${others}, and cannot rule out a failover of its guests, because ${listed([...new Set(waiting.map(({ why }) => why))])}${areUp ? '' : `. Waiting: ${listed(names, LIST_MAX)}`}${down}`,
     ...nextStep(next),
     parts: names,
     // After a power cut, the other nodes and the backup storage may still be booting.
