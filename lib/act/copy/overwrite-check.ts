@@ -35,7 +35,9 @@ export async function replacesRetiredCopy(
       : over !== null && isSameLocation(i, over) && i.epoch === over.epoch,
   );
   if (old === undefined) return false;
-  const replacement = await readReplacement(context, { guest, copies, observation }, old);
+  const replacement = await readReplacement(context, { guest, copies, observation }, old, {
+    isSearched: true,
+  });
   const refusal = (why: string): Error =>
     new BlockedError(`${guest.name}: cannot replace ${copyName(old)}: ${why}`);
   if ('obstacle' in replacement) throw refusal(replacement.obstacle);
