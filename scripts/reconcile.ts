@@ -15,7 +15,8 @@ export const reconcileCommand = defineCommand({
       .option('end-hold', {
         type: 'boolean',
         default: false,
-        describe: 'keep superseded guests stopped, and end a boot hold that waits for the other node',
+        describe:
+          'keep superseded guests stopped, and end a boot hold that waits for another node or a witness',
       })
       .example('$0 reconcile --dry-run', 'show what would be corrected'),
   run: (args, invocation) => runReconcile(args, invocation, cleanUpInterruptedDrills),

@@ -45,7 +45,7 @@ export const shelly = f
     user: z.string().min(1).max(200).optional().describe('User name (generation 1 only). Default admin.'),
     tls: tls
       .optional()
-      .describe('Uses HTTPS, with this certificate verification. New devices need it. Default: HTTP.'),
+      .describe('Uses HTTPS instead of HTTP, with this certificate verification. New devices need it.'),
   })
   .transform(({ host: address, gen, relay = 0, user, password, timeout, tls: how }, context): Plug => {
     const at = `${how === undefined ? 'http' : 'https'}://${address}`;

@@ -16,7 +16,7 @@ const PATTERNS = [
   ...JSON_FILES.split(' ').map((name) => `${name}.json`),
   ...JOURNAL_FOLDERS,
   ...'configs days lock lost plans record spare-*'.split(' '),
-  ...'.gitignore datacenter.cfg.bak events*.ndjson glanced heartbeat-failed.* renamed'.split(' '),
+  ...'.gitignore boot-answer datacenter.cfg.bak events*.ndjson glanced heartbeat-failed.* renamed'.split(' '),
   '.state.json.synced',
   // Files that are being replaced.
   '.*.*.*.tmp',
