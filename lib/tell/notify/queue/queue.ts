@@ -4,6 +4,7 @@ import * as z from 'zod';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import { idOf } from '../../../model/owner-step.ts';
 import { getOwn, groupBy } from '../../../util/lists.ts';
+import { HOUR_MS } from '../../../util/units.ts';
 import { asOf, needKeyOf, Notice, withNeed } from '../facts/notices.ts';
 import type { Progress } from '../facts/progress.ts';
 import {
@@ -21,6 +22,8 @@ import { SentTitles } from './rationing.ts';
 const MAX_QUEUED = 100;
 const MAX_KEYS = 400;
 const MAX_ENTRIES = 10_000;
+/** How long an outage may hold back another alert. A gap in the backups must be named within a day (invariant 24). */
+const MAX_HELD_MS = 12 * HOUR_MS;
 
 const Entry = z.object({
   target: z.string(),
@@ -145,7 +148,7 @@ export function queueNews(
   outbox.waiting = [
     ...outbox.waiting.filter((entry) => !outdated.has(entry)),
     ...[...news.values()].map((notice) => ({ ...entryFor(target, notice), isDerived: true as const })),
-    ...releasedAsides(outbox, target, new Set(queued.keys()), progress),
+    ...releasedAsides(outbox, target, new Set(queued.keys()), [...news.values()], progress),
   ];
   return soon;
 }
@@ -166,20 +169,29 @@ function isQueued(news: readonly Notice[], queued: readonly OutboxEntry[]): bool
   );
 }
 
-/** Takes the asides whose incidents have ended. One with a step waits until the all-clear has been delivered. */
+/**
+ * Takes the asides whose incidents have ended. One with a step waits until the all-clear has been delivered. An outage may
+ * last for days, so a warning also joins its reminder in `news`, or else is sent alone in the end.
+ */
 function releasedAsides(
   outbox: Outbox,
   target: NotifyTarget,
   queuedGuests: ReadonlySet<string>,
+  news: readonly Notice[],
   { state, now }: Progress,
 ): OutboxEntry[] {
   const isDetail = ({ urgency, next }: Notice): boolean => urgency === 'info' && next === undefined;
+  const reminded = new Set(news.filter(({ about }) => about?.since !== undefined).flatMap(guestsOf));
+  const isOverdue = (notice: Notice): boolean =>
+    notice.urgency === 'warning' &&
+    needKeyOf(notice) !== undefined &&
+    (now - notice.at >= MAX_HELD_MS || guestsOf(notice).every((guest) => reminded.has(guest)));
+  const isOver = (notice: Notice): boolean =>
+    guestsOf(notice).every(
+      (guest) => !Object.hasOwn(outbox.incidents, guest) && (isDetail(notice) || !queuedGuests.has(guest)),
+    );
   const released = outbox.held.filter(
-    ({ target: name, notice }) =>
-      name === target.name &&
-      guestsOf(notice).every(
-        (guest) => !Object.hasOwn(outbox.incidents, guest) && (isDetail(notice) || !queuedGuests.has(guest)),
-      ),
+    ({ target: name, notice }) => name === target.name && (isOver(notice) || isOverdue(notice)),
   );
   outbox.held = outbox.held.filter((entry) => !released.includes(entry));
   return released.flatMap(({ notice }) => {
