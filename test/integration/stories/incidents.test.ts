@@ -108,6 +108,24 @@ story('a guest that is renamed while it is down gets its step again', { nodes: 3
   );
 });
 
+story('a refused recipient does not keep the next step from the others', { nodes: 3 }, async (play) => {
+  const to = ['anna@example.org', 'unknown@example.org'];
+  const email = { server: 'smtp://10.0.0.25:25', plaintext: true, from: 'proxwarden@example.org', to };
+  play.edit(['notify', 'to'], [{ email }]);
+  play.edit(['defaults', 'failover', 'auto'], false);
+  for (const step of ['break web', 'kill pve1']) {
+    await play.home.step(step);
+    await play.minutes(10);
+  }
+  const { mails } = play.stage;
+  assert.match(mails.at(-1)?.subject ?? '', /pve1 is down/);
+  assert.equal(
+    new Set(mails.map(({ text }) => text.split('\n')[0])).size,
+    mails.length,
+    'a step is repeated',
+  );
+});
+
 story('starts that keep failing withdraw no step', {}, async (play) => {
   play.edit(['defaults', 'failover'], { autoRestart: true, verify: '5m', restoreStorage: 'local-lvm' });
   const received = play.listen();
@@ -117,6 +135,7 @@ story('starts that keep failing withdraw no step', {}, async (play) => {
     await play.minutes(25);
   }
   const steps = received().map(stepOf);
+  assert.ok(steps.some(Boolean));
   assert.ok(steps.slice(steps.findIndex(Boolean)).every(Boolean), titlesOf(received()).join('\n'));
 });
 
@@ -187,6 +206,7 @@ story(
     play.later(7, 'revive pve1');
     await play.run('failover web');
     await play.minutes(10);
+    assert.match(play.stage.finish(), /ProxWarden on pve2 seems to be restoring web/);
     assert.deepEqual(
       received().filter(({ text }) => /Correct the inventory|is being created on/.test(text)),
       [],

@@ -10,6 +10,17 @@ import { TOLD } from '../../../model/state/told.ts';
 import { createNotice, type Notice } from '../facts/notices.ts';
 import type { Present } from './resolved.ts';
 
+/** How long a node counts as having just returned. */
+export const RETURN_MS = 600_000;
+
+/** The last of the nodes that have just returned, as `cluster/node`. */
+export function lastReturned({ returned = {} }: Pick<State, 'returned'>, now: number): string | undefined {
+  return Object.entries(returned)
+    .filter(([, { at }]) => Math.abs(now - at) < RETURN_MS)
+    .toSorted(([, a], [, b]) => a.at - b.at)
+    .at(-1)?.[0];
+}
+
 interface Changes {
   readonly ledger: State['needs'];
   readonly notices: readonly Notice[];
