@@ -309,6 +309,20 @@ test('a job that would use up the reserve only until it prunes is named in advan
   await home.steps('expect finding backup-job-unguarded');
 });
 
+test('a job that would fill a disk with the archives of recovered guests is named during the outage', async (t) => {
+  const home = await archiveHome(t, {
+    containers: [ct(101, 'cloud', 'pve1', 10)],
+    jobs: [{ id: 'mine', storage: 'local', schedule: '21:00', prune: { 'keep-last': 2 } }],
+    backups: [{ vmid: 101, storage: 'local', age: '3h' }],
+  });
+  await home.init();
+  await home.polls(4);
+  await home.outage();
+  await home.steps('expect no finding backup-job-unguarded');
+  home.squeeze('pve2', RESERVE + 10);
+  await home.steps('expect finding backup-job-unguarded');
+});
+
 test('a job that takes a system disk near its reserve is named, with the archives that can go', async (t) => {
   const home = await archiveHome(t, {
     containers: [ct(101, 'cloud', 'pve1', 5)],

@@ -20,7 +20,7 @@ export function gapAdvice({ node, storage }: ReadGap): string {
 /** The findings and obstacles that only certain facts can show, and whether those are missing. */
 const SOURCES: readonly (readonly [id: RegExp, isUnread: (facts: ClusterFacts) => boolean])[] = [
   [/^backup-(job|gap|history|directory)/, ({ jobs, storages }) => jobs === null || storages === null],
-  [/^archives-/, ({ jobs, archives }) => jobs === null || archives === null],
+  [/^(archives-|backup-job-unguarded)/, ({ jobs, archives }) => jobs === null || archives === null],
   [/^(privilege|token)-/, ({ privileges }) => privileges === null],
   [/^(quorum|qdevice)/, ({ votes, qdevice }) => votes === null || qdevice === 'unread'],
   [/^tls-/, ({ endpoints }) => endpoints.some(({ certificate }) => certificate === null)],

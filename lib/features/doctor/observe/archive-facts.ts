@@ -3,6 +3,7 @@
 import { transferProblemOf, nodeStoragesOf, type NodeStorage } from '../../../decide/backups/keepers.ts';
 import { apiResponds } from '../../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
+import type { BackupJob } from '../../../model/cluster/storage.ts';
 import type { Inventory, ProtectedGuest, ShellConfig } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';
 import type { State } from '../../../model/state/state.ts';
@@ -12,7 +13,7 @@ import { orUnknown, PveError } from '../../../util/errors.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { plainText } from '../../../util/text.ts';
 import { HOUR_MS } from '../../../util/units.ts';
-import type { ArchiveFacts, NodeFacts } from '../decide/facts.ts';
+import type { ArchiveFacts, ClusterFacts, NodeFacts } from '../decide/facts.ts';
 
 /** An archive that is older than this is not waiting for its copy. */
 const COPYING_MS = 6 * HOUR_MS;
@@ -50,23 +51,29 @@ export async function readArchiveFacts(input: ArchiveFactsInput): Promise<Archiv
   return new Map(await Promise.all(each));
 }
 
-/** As `ClusterFacts.archives`. While an archive is written, and from an outage until its cleanup, the sizes are not the usual ones. */
-export async function readUsualArchiveFacts(
+/** While an archive is written, and from an outage until its cleanup, the sizes are not the usual ones. */
+export async function readArchiveSizes(
   { inventory, state }: { readonly inventory: Inventory; readonly state: State },
   view: ClusterView,
+  jobs: readonly BackupJob[],
   input: Omit<ArchiveFactsInput, 'shell' | 'places'>,
-): Promise<ArchiveFacts | null | undefined> {
+): Promise<Pick<ClusterFacts, 'archives' | 'outageArchives'>> {
   const shell = inventory.clusters[view.cluster]?.shell ?? null;
   const guests = Object.values(inventory.guests).filter(
     ({ cluster, mode, backup }) =>
       cluster === view.cluster && mode === 'protect' && backup.copy !== undefined,
   );
-  if (guests.length === 0 || shell === null) return undefined;
+  if (guests.length === 0 || shell === null) return {};
   const hasOldCopies = guests.some(({ name }) => {
     const { copies = [], isOriginalGone = false } = state.containers[name]?.known ?? {};
     return copies.length + Number(!isOriginalGone) > 1;
   });
-  if (hasOldCopies || !view.quorate || view.nodes.some(({ name }) => !apiResponds(view, name))) return null;
+  const isUsual = !hasOldCopies && view.nodes.every(({ name }) => apiResponds(view, name));
+  const hasJob = jobs.some(
+    ({ enabled, storage }) => enabled && guests.some(({ backup }) => backup.copy?.from === storage),
+  );
+  if (!view.quorate || (!isUsual && !hasJob)) return { archives: null };
+  const nodes = input.nodes.filter(({ name }) => apiResponds(view, name));
   const all = guests.flatMap((guest) => [
     ...nodeStoragesOf(guest, view),
     ...view.storages.filter(({ storage, active }) => active && storage === guest.backup.copy?.from),
@@ -78,15 +85,15 @@ export async function readUsualArchiveFacts(
   const [measured, tasks] =
     (await orUnknown(
       Promise.all([
-        readArchiveFacts({ ...input, shell, places }),
-        Promise.all(view.nodes.map(({ name }) => api.runningTasks(name, 'vzdump', { signal }))),
+        readArchiveFacts({ ...input, nodes, shell, places }),
+        Promise.all(nodes.map(({ name }) => api.runningTasks(name, 'vzdump', { signal }))),
       ]),
       signal,
     )) ?? [];
-  if (measured === undefined || tasks?.flat().length !== 0) return null;
-  return guests.some((guest) => isBeingCopied(guest, state, measured, input.runtime.clock.now()))
-    ? null
-    : measured;
+  if (measured === undefined || tasks?.flat().length !== 0) return { archives: null };
+  if (!isUsual) return { archives: null, outageArchives: measured };
+  const isCopying = guests.some((guest) => isBeingCopied(guest, state, measured, input.runtime.clock.now()));
+  return { archives: isCopying ? null : measured };
 }
 
 /** Whether the guest's newest archive is recent, and only on its own node although no copying has failed. */

@@ -22,7 +22,7 @@ import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { apiUrlAt, hostIn } from '../../../util/url.ts';
 import { dependenciesOf } from '../decide/dependencies/dependencies.ts';
 import type { ClusterFacts, EndpointFacts, DoctorFacts, NodeFacts, HostFacts } from '../decide/facts.ts';
-import { readUsualArchiveFacts } from './archive-facts.ts';
+import { readArchiveSizes } from './archive-facts.ts';
 import { backupDirectories } from './backup-directories.ts';
 import { tryReadCertificate } from './certificate.ts';
 import { readGaps, sparingStorages } from './failed-reads.ts';
@@ -133,7 +133,10 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
 }
 
 type Examination = Awaited<ReturnType<typeof readRunningGuests>> &
-  Pick<ClusterFacts, 'gaps' | 'standbyArchives' | 'unpruned' | 'heldLocks' | 'archives'> & {
+  Pick<
+    ClusterFacts,
+    'gaps' | 'standbyArchives' | 'unpruned' | 'heldLocks' | 'archives' | 'outageArchives'
+  > & {
     readonly view: ClusterView;
   };
 
@@ -159,7 +162,7 @@ async function examine(
   const tested = withReadings(view, { fences }, await readStorageAccess(view, wanted, api, options));
   const running = await readRunningGuests(api, tested, options);
   const heldLocks = await readHeldLocks(api, tested, options);
-  const archives = await readUsualArchiveFacts(input, tested, { api, nodes, runtime, signal });
+  const sizes = await readArchiveSizes(input, tested, jobs ?? [], { api, nodes, runtime, signal });
   const gaps = readGaps(api, tested);
   // No failover depends on these reads, so their failure is no gap.
   const standbyArchives = await readStandbyArchives(input, api, tested, jobs ?? []);
@@ -171,13 +174,13 @@ async function examine(
     jobs: jobs ?? [],
     signal,
   });
-  return { view: tested, ...running, heldLocks, archives, standbyArchives, unpruned, gaps };
+  return { view: tested, ...running, heldLocks, ...sizes, standbyArchives, unpruned, gaps };
 }
 
 function withExamination(facts: ClusterFacts, examined?: Examination, api?: PveReads): ClusterFacts {
-  const { gaps, standbyArchives, unpruned, heldLocks, archives } = examined ?? {};
+  const { gaps, standbyArchives, unpruned, heldLocks, archives, outageArchives } = examined ?? {};
   const unread = [...facts.unread, ...(examined?.unread ?? []), ...(api?.skipped() ?? [])];
-  return { ...facts, gaps, standbyArchives, unpruned, heldLocks, archives, unread };
+  return { ...facts, gaps, standbyArchives, unpruned, heldLocks, archives, outageArchives, unread };
 }
 
 /** The facts of a cluster that can't be queried. */

@@ -8,7 +8,7 @@ import { sum } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatShortfall, formatSize } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
-import type { DoctorFinding, Subject } from '../facts.ts';
+import type { ArchiveFacts, DoctorFinding, Subject } from '../facts.ts';
 import { budgetInput, isExposedOn, placedGuests, type PlacedGuest, type SpaceFacts } from './space-budget.ts';
 
 const INIT = ['proxwarden init'];
@@ -19,13 +19,18 @@ export function checkArchiveSpace(context: DoctorContext): DoctorFinding[] {
     const from = copied[0]?.guest.backup.copy?.from;
     if (from === undefined) return [];
     const exposed = copied.filter((each) => isExposedOn(context, each, each.at.node));
-    const space = spaceFactsOf(cluster, copied, from);
-    const input = space === null ? { nodes: [], guests: [] } : budgetInput(context, cluster, exposed, space);
+    const { archives, outageArchives } = cluster.facts;
+    const inputOf = (facts: SpaceFacts | null): Input =>
+      facts === null ? { nodes: [], guests: [] } : budgetInput(context, cluster, exposed, facts);
+    const space = spaceFactsOf(cluster, copied, from, archives);
+    const input = inputOf(space);
+    // During an outage, a job also backs up the recovered guests, so it is most likely to fill a disk then.
+    const ofJobs = space === null ? inputOf(spaceFactsOf(cluster, copied, from, outageArchives)) : input;
     const unkept = exposed.flatMap(({ guest }) => (guest.backup.copy?.keep === 0 ? guest.name : []));
     return [
       ...checkUnkept(cluster, unkept, input),
       ...checkKept(cluster, unkept, input),
-      ...checkOwnersJobs(cluster, from, input),
+      ...checkOwnersJobs(cluster, from, ofJobs),
       ...checkOldJob(cluster, from, space),
     ];
   });
@@ -38,16 +43,18 @@ function spaceFactsOf(
   { view, facts }: ClusterContext,
   guests: readonly PlacedGuest[],
   from: string,
+  measured: ArchiveFacts | null | undefined,
 ): SpaceFacts | null {
-  const { jobs, archives: measured } = facts;
+  const { jobs } = facts;
   if (view === null || jobs === null || measured == null) return null;
   const own = guests.flatMap(({ guest }) => nodeStoragesOf(guest, view));
-  const sites = view.nodes.flatMap(({ name: node }) => {
+  const nodes = view.nodes.filter(({ name }) => measured.has(name));
+  const sites = nodes.flatMap(({ name: node }) => {
     const storage = own.find((each) => each.node === node)?.storage;
     const disk = view.storages.find((each) => each.storage === storage && each.active);
     return disk === undefined ? [] : { node, storage: disk.storage, disk };
   });
-  return sites.length < view.nodes.length
+  return sites.length < nodes.length
     ? null
     : { sites, from, storages: view.storages, guests: view.guests, jobs, measured };
 }
@@ -108,14 +115,17 @@ function checkOwnersJobs({ name, facts }: ClusterContext, from: string, { nodes 
   );
   return nodes.flatMap(({ name: node, hasJobs, free }) => {
     const ids = jobs.flatMap((job) => ((job.node ?? node) === node ? job.id : []));
+    const advice = `free ${formatShortfall(-free)} on ${node}, or let the job keep fewer archives`;
+    // `init` plans the space only with the usual sizes.
+    const isUsual = facts.archives != null;
     return !hasJobs || ids.length === 0 || free + STOP_MARGIN >= 0
       ? []
       : finding(
           'backup-job-unguarded',
           subject,
           `the backup job ${listed(ids)} needs more space than ${from} on ${node} can spare, and nothing stops it before that disk is full`,
-          `free ${formatShortfall(-free)} on ${node}, or let the job keep fewer archives; to see whether ProxWarden can replace it, run:`,
-          INIT,
+          isUsual ? `${advice}; to see whether ProxWarden can replace it, run:` : advice,
+          isUsual ? INIT : [],
         );
   });
 }
