@@ -50,6 +50,8 @@ export interface Copies {
   readonly problems: readonly string[];
   /** The step that one of `problems` advises, if any does. */
   readonly next?: string | undefined;
+  /** The step if the recorded copy has disappeared, which the last of `problems` reports. */
+  readonly forget?: string;
   /** For each of `problems` that is a guest in the middle of its restore: its cluster. */
   readonly partialIn?: readonly string[];
   /** Those of `problems` that only lack a response: a guest that may be a later copy can't be read. */
@@ -140,8 +142,9 @@ export function copiesOf(
     ...(steps.length === 0 ? {} : { next: steps[0], partialIn }),
   });
   if (!isMissing || copies.unsettled !== undefined) return copies;
-  const missing = `${guest.name} was last seen as ${copyName(known, guest.cluster)}, but that copy is no longer in the cluster; if it was removed intentionally, run \`proxwarden ack ${guest.name} --forget-copy\``;
-  return { ...copies, problems: [...copies.problems, missing] };
+  const forget = `if it was removed intentionally, run \`proxwarden ack ${guest.name} --forget-copy\``;
+  const missing = `${guest.name} was last seen as ${copyName(known, guest.cluster)}, but that copy is no longer in the cluster; ${forget}`;
+  return { ...copies, forget, problems: [...copies.problems, missing] };
 }
 
 function kindOfGuest({ guest, observation }: ObservedSubject, copy: Copy | null): GuestKind {
@@ -151,9 +154,13 @@ function kindOfGuest({ guest, observation }: ObservedSubject, copy: Copy | null)
 
 /** Such a copy has no lineage line because its restore was interrupted, or its node is unreachable. */
 function addAbandonedCopies({ observation, record }: ObservedSubject, found: Copy[]): void {
-  for (const attempt of attemptsOf(record))
-    if (isListed(attempt, observation) && !found.some(({ epoch }) => epoch === attempt.epoch))
-      found.push(attempt);
+  for (const attempt of attemptsOf(record)) {
+    // An adoption gives the same guest a later generation.
+    const isFound = found.some(
+      (copy) => copy.epoch === attempt.epoch || (copy.epoch > attempt.epoch && isSameLocation(copy, attempt)),
+    );
+    if (isListed(attempt, observation) && !isFound) found.push(attempt);
+  }
 }
 
 /** The copy that a lineage line describes. */

@@ -3,12 +3,21 @@
 import type { Copies } from './find-copies.ts';
 
 /** The problems of `copies`, and the operator's next step. */
-export function problemAdvice({ problems, unread, unsettled, oldNode, next, partialIn = [] }: Copies): {
+export function problemAdvice({
+  problems,
+  unread,
+  unsettled,
+  oldNode,
+  next,
+  forget,
+  partialIn = [],
+}: Copies): {
   text: string;
   fix: string;
 } {
   if (unsettled !== undefined) return { text: unsettled.text, fix: unsettled.next };
   if (oldNode !== undefined) return { text: problems.join('; '), fix: `bring ${oldNode.node} back online` };
+  if (forget !== undefined && problems.length === 1) return { text: problems.join('; '), fix: forget };
   if (next !== undefined && partialIn.length === problems.length)
     return { text: problems.join('; '), fix: next };
   return {

@@ -12,7 +12,8 @@ import { RUNS, SEED } from '../../support/switches.ts';
 import { House, LAYOUTS } from './boots/house.ts';
 import { Machines, MACHINES } from './boots/machines.ts';
 
-const SAMPLE = [1, 2, 3, 4, 5, 6];
+/** In the last, a power cut undoes the record of a copy's start. */
+const SAMPLE = [1, 2, 3, 4, 5, 6, 1_584_915_640];
 
 /** Seconds from the return of the power; null: the machine stays off until the end. */
 const delay = fc.constantFrom(0, 0, 20, 60, 130, 240, 420, null);

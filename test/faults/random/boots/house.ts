@@ -115,6 +115,10 @@ function worldOf(
   });
 }
 
+function firstWay(step: string): string {
+  return step.replace(/(choose one: .*?); otherwise .*/i, '$1');
+}
+
 /** An original that has started after its copy had run. */
 export interface StaleStart {
   readonly name: string;
@@ -222,11 +226,11 @@ export class House {
     return news;
   }
 
-  /** The commands of the newest notification that has any. */
+  /** The commands of the newest notification that has any. Of a choice, the owner takes the first way. */
   get advised(): Command[] {
     return (
       this.home.inbox
-        .map(({ sent }) => commandsOf(sent, stepsOf(sent, 'alert')))
+        .map(({ sent }) => commandsOf(sent, stepsOf(sent, 'alert').map(firstWay)))
         .findLast(({ length }) => length > 0) ?? []
     );
   }
