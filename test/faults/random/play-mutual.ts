@@ -34,7 +34,11 @@ export function playMutual(world: RandomWorld, steps: readonly string[]): Promis
     for (const name of wanted(world, stage, steps)) {
       const stepWhereAlerted: Step = async (text) => {
         await (text === 'cron' ? poll() : step(text));
-        stage.who = world.nodes.find((node) => hasAlert(stage, node, `container ${name}`)) ?? stage.who;
+        const key = `container ${name}`;
+        const alerted = world.nodes.filter((node) => hasAlert(stage, node, key));
+        // A dormant alert's condition has ended, so the other instance's is the one to obey.
+        const open = alerted.find((node) => stage.machines.state(node).needs[key]?.dormant !== true);
+        stage.who = open ?? alerted[0] ?? stage.who;
       };
       told.held += await assertRecovers(stage, stepWhereAlerted, [name]);
     }

@@ -119,10 +119,15 @@ function* healing({ nodes, containers, isPair = false }: RandomWorld, stage: Sta
   for (const { name, host } of containers) yield* [`fix ${name}`, `at ${host}:80 lab`];
   if (stage.skewMs !== 0) yield `clock ${stage.skewMs < 0 ? '+' : '-'}${Math.abs(stage.skewMs) / 1000}s`;
   yield* ['run unpause', 'as b', 'run unpause'];
-  for (const node of nodes)
-    if (stage.labs.of(node).plug(node) === 'off')
-      yield* ['as a', 'wait 20s', `run fence on ${node} --yes ${node}`];
+  const refused: string[] = [];
+  for (const node of nodes) {
+    if (stage.labs.of(node).plug(node) !== 'off') continue;
+    yield* ['as a', 'wait 20s', `run fence on ${node} --yes ${node}`];
+    if (stage.exit !== 0) refused.push(node);
+  }
   yield* ['wait 2m', 'join', 'as b', 'cron 2', 'as a', 'cron 2'];
+  // An unfinished failover relies on the fence, and its refusal says to retry afterwards.
+  for (const node of refused) yield* [`run fence on ${node} --yes ${node}`, 'wait 2m'];
 }
 
 /** All guests except those that an operator has stopped in the story, and that ProxWarden therefore leaves stopped. */
