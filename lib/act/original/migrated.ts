@@ -2,13 +2,13 @@
  * Records the new node of a migrated copy in its lineage line. From then on, its old node may fail or be switched off.
  */
 
+import { whyLeftAlone, type Subject } from '../../decide/copies/identity.ts';
 import { migratedCopies, migrationText, type MigratedCopy } from '../../decide/copies/migrated.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { formatLineage, parseLineage, withLineage } from '../../model/copies/lineage.ts';
-import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { FailedError } from '../../util/errors.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
@@ -17,14 +17,21 @@ import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 
-/** The notes of a locked guest can't be written, so it waits for a later run. */
-export function migrationFindings(guest: ProtectedGuest, observation: Observation): ReconcileFinding[] {
+/**
+ * The notes of a locked guest can't be written, so it waits for a later run. A backup that the owner has restored on a
+ * deleted copy's vmid has that copy's line too, and is left alone.
+ */
+export function migrationFindings(
+  subject: Subject & { readonly observation: Observation },
+): ReconcileFinding[] {
+  const { guest, observation } = subject;
   const isLocked = ({ cluster, vmid }: MigratedCopy): boolean => {
     const view = observation.clusters[cluster];
     return view === undefined || guestsAt(view, vmid).some(({ lock }) => lock !== null);
   };
   return migratedCopies(guest, observation)
     .filter((moved) => moved.problem === null && !isLocked(moved))
+    .filter((moved) => whyLeftAlone(subject, { ...moved, node: moved.to }) === null)
     .map((moved) => {
       const key = copyName({ ...moved, node: moved.to }, guest.cluster);
       return {

@@ -109,6 +109,7 @@ testRandomStories({
   regressions: [
     { seed: 660_001, path: '5' },
     { seed: 1_584_620_070, path: '41' },
+    { seed: 33_725_532, path: '2' },
   ],
   written: DISTURBED_COMMANDS,
   words: 'random/owner',
