@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { fileDigest } from '../../../inventory/read/clone.ts';
 import { HOLD_FILE, HOLD_TEXT, PAIR_FILE, PAIR_VARIABLE } from '../../../model/cluster/boot-hold.ts';
 import { createDirectory } from '../../../util/directory.ts';
+import { readRegularText } from '../../../util/read-file.ts';
 import { managedFileStatus, removeManagedFile, writeManagedFile, writeSystemFile } from './managed-files.ts';
 import { RELEASED_HOLDS } from './refresh.ts';
 import { systemdQuote } from './service-files.ts';
@@ -18,14 +19,15 @@ export function lacksPairHold(dir: string): boolean {
   return has('pve') && !has('corosync/corosync.conf') && !has(PAIR_FILE);
 }
 
-/** Keeps a hold that an operator has edited. Returns the files that were written. Throws InputError and BlockedError. */
+/** Replaces the hold of an earlier release, unless an operator has edited it. Returns the files that were written. Throws InputError and BlockedError. */
 export function addPairHold(dir: string, state: string): string[] {
   const [etc, hold] = [etcOf(dir), join(etcOf(dir), HOLD_FILE)];
   const pair = {
     name: PAIR_FILE,
     text: `[Service]\nEnvironment=${systemdQuote(`${PAIR_VARIABLE}=${state}`)}\n`,
   };
-  const [lacksHold, isStale] = [!existsSync(hold), managedFileStatus(etc, pair) !== 'same'];
+  const isOlder = RELEASED_HOLDS.includes(fileDigest(hold) ?? '') && readRegularText(hold) !== HOLD_TEXT;
+  const [lacksHold, isStale] = [isOlder || !existsSync(hold), managedFileStatus(etc, pair) !== 'same'];
   createDirectory(dirname(hold), 0o755);
   if (lacksHold) writeSystemFile(hold, HOLD_TEXT);
   // Last, since it shows that the hold was added.
