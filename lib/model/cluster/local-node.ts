@@ -6,8 +6,11 @@ export type HoldAnswer = 'all' | { readonly vmids: readonly number[]; readonly a
 
 /** What ProxWarden does on its own node without the API, so that it needs no token and no inventory. Throws StateError. */
 export interface LocalNode {
-  /** Whether a boot hold that reads answers has yet to end during this boot. It may not have begun. */
-  isHolding(): boolean;
+  /**
+   * Whether a boot hold that `reads` answers (the default), or markers, has yet to end during this boot. It may not have
+   * begun. The hold of 0.11.0 reads only markers.
+   */
+  isHolding(reads?: 'answers' | 'markers'): boolean;
   /** `dir`: the local state directory. */
   answerHold(dir: string, answer: HoldAnswer): void;
   /** The configs of all nodes' guests, and the other files that an operator commonly edits. */

@@ -4,7 +4,10 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { describe, test, type TestContext } from 'node:test';
 import { MARKER_PREFIX } from '../../../lib/model/cluster/boot-hold.ts';
-import { olderCluster, skip, type Upgrading } from './upgrading.ts';
+import type { LocalNode } from '../../../lib/model/cluster/local-node.ts';
+import type { Stage } from '../../support/harness/stage.ts';
+import { clusterOf, type Play } from './cluster.ts';
+import { olderCluster, skip, withPrevious, type Upgrading } from './upgrading.ts';
 
 const POWER_CUT = ['sync pve1', 'sync pve2', 'kill pve1', 'kill pve2', 'wait 2m'];
 const FAILED_OVER = [
@@ -28,7 +31,7 @@ async function halfUpgraded(t: TestContext, qdevice = true): Promise<Upgrading> 
   return cluster;
 }
 
-function markers({ play: { stage } }: Upgrading): string[] {
+function markers({ play: { stage } }: Pick<Upgrading, 'play'>): string[] {
   return ['pve1', 'pve2'].filter((node) =>
     existsSync(stage.machines.clusterFs?.real('pve1', MARKER_PREFIX + node) ?? ''),
   );
@@ -120,6 +123,18 @@ describe('the marker rule during an upgrade', { skip }, () => {
   test('a waiting node removes the marker that holds the older one', async (t) => {
     const cluster = await halfUpgraded(t);
     const { play, format } = cluster;
+    // pve1 does not boot, since its hold would remove the marker.
+    await play('cut pve1', 'wait 1m', 'cron on pve2, 2 times', 'join', 'join', 'sync pve2', 'kill pve2');
+    await play('revive pve2', 'mend pve1', 'wait 90s', 'expect nothing runs of db');
+    assert.deepEqual(markers(cluster), ['pve2']);
+    await play('cron on pve1', 'join', 'join');
+    assert.deepEqual([format('pve1'), markers(cluster)], [1, []]);
+    await play(2, 'expect running db on pve2');
+  });
+
+  test('a waiting node that boots with the older one accepts its failover', async (t) => {
+    const cluster = await halfUpgraded(t);
+    const { play, format } = cluster;
     await play(...FAILED_OVER, 'sync pve2', 'kill pve2', 'wait 2m', 'revive pve2', 'revive pve1', 3);
     await play(...REPAIRED, 'expect running db on pve2');
     assert.deepEqual([format('pve1'), markers(cluster)], [1, []]);
@@ -171,5 +186,68 @@ describe('the marker rule during an upgrade', { skip }, () => {
     assert.ok(messages.every(({ message }) => !message.includes('--end-hold')));
     upgrade('pve2');
     await play(4, 'expect vmid 1000101 on pve2', 'expect answers web', 'expect no data destroyed');
+  });
+});
+
+describe('a hold and a program of different releases', { skip }, () => {
+  /** That hold reads markers, but no answers. integration/shell/boot-hold has its real text. */
+  function withOlderHold(stage: Stage): void {
+    const { program } = stage;
+    stage.program = (start) => {
+      const { localNode = assert.fail() } = start.runtime;
+      localNode.answerHold('', 'all');
+      const isHolding: LocalNode['isHolding'] = (reads) => reads === 'markers' && localNode.isHolding();
+      return program({ ...start, runtime: { ...start.runtime, localNode: { ...localNode, isHolding } } });
+    };
+  }
+  const withOlderProgram = (stage: Stage): void =>
+    void withPrevious(stage, ['pve1', 'pve2'], { hasNewHold: true });
+
+  /** Both have just booted. The database of pve1 has won, which lacks the failover of web. */
+  async function bothRanAlone(t: TestContext, prepare: (stage: Stage) => void): Promise<Play> {
+    const play = await clusterOf(t, 2, { prepare });
+    await play('kill pve2', 'wait 1m', 'pvecm expected 1 on pve1', 2, 'wait 5h', 'kill pve1');
+    await play(
+      'revive pve2',
+      'wait 1m',
+      'pvecm expected 1 on pve2',
+      5,
+      'as pve2',
+      'run failover web --confirm-off pve1',
+    );
+    await play(
+      'expect running web on pve2',
+      'kill pve2',
+      'wait 1m',
+      'revive pve1',
+      'revive pve2',
+      'wait 90s',
+    );
+    await play('expect nothing runs of web');
+    assert.deepEqual(markers({ play }), ['pve1']);
+    return play;
+  }
+
+  for (const [mix, prepare, afterTwoMinutes] of [
+    ['the new hold with the previous program', withOlderProgram, 'expect nothing runs of web'],
+    ['the previous hold with the new program', withOlderHold, 'expect running web on pve1'],
+  ] as const) {
+    test(`${mix} starts the guests of a node that boots alone`, async (t) => {
+      const play = await clusterOf(t, 2, { world: { qdevice: true }, prepare });
+      await play(...POWER_CUT, 'revive pve1', 2, afterTwoMinutes, 3, 'expect running web on pve1');
+    });
+
+    test(`${mix} waits for the repair after both nodes have run alone`, async (t) => {
+      const play = await bothRanAlone(t, prepare);
+      await play(3, ...REPAIRED, 'expect running db on pve2');
+      assert.deepEqual([markers({ play }), play.stage.lab.violations], [[], []]);
+    });
+  }
+
+  // 0.11.0 does not recognize the new hold, and removes its marker after 150 s. So a downgrade replaces the hold.
+  test('the previous hold with the new program keeps waiting for a peer that does not poll', async (t) => {
+    const play = await bothRanAlone(t, withOlderHold);
+    await play('cron on pve1, 5 times', 'join', 'join', 'expect nothing runs of web');
+    await play('expect mail /pve1 does not start its guests/', 3, ...REPAIRED);
   });
 });

@@ -29,8 +29,12 @@ interface Message {
 }
 
 /** Returns the hosts that still run the previous release. */
-export function withPrevious(stage: Stage, hosts: readonly string[]): Set<string> {
-  return runReleaseOn(stage, hosts, release ?? assert.fail());
+export function withPrevious(
+  stage: Stage,
+  hosts: readonly string[],
+  options?: Parameters<typeof runReleaseOn>[3],
+): Set<string> {
+  return runReleaseOn(stage, hosts, release ?? assert.fail(), options);
 }
 
 /** What the phone has received since the last call. */

@@ -14,6 +14,7 @@ import {
   HOLD_FILE,
   HOLD_INSTALLED,
   HOLD_OUTDATED,
+  HOLD_TEXT,
   PAIR_VARIABLE,
   LONE_RECORD,
   MARKER_PREFIX,
@@ -243,6 +244,17 @@ for (const [title, events, second] of [
   ],
 ] as const)
   test(title, async (t) => assert.equal((await boot(t, events)).second, second));
+
+for (const release of ['0.11.0', 'this release'])
+  test(`the hold of ${release} waits for a marker, and the program sees that`, async (t) => {
+    const older = 'test/integration/state/read-back/6b7da8f78/proxwarden-boot-hold.conf';
+    const hold = release === '0.11.0' ? readFileSync(older, 'utf8') : HOLD_TEXT;
+    const before = (dir: string): void => {
+      writeFileSync(join(dir, 'etc', HOLD_FILE), hold);
+      assert.equal(systemNode(dir).isHolding('markers'), true);
+    };
+    assert.equal((await boot(t, { 1: MARKED, 30: `rm ${MARKER}` }, { before })).second, 30);
+  });
 
 test('a hold that was installed on a running node does not count as waiting', async (t) => {
   const { dir, order } = clusterNode(t);
