@@ -491,6 +491,34 @@ test('a Shelly that redirects to HTTPS is switched with its pinned certificate, 
   assert.throws(() => configs(t, http('http://127.0.0.1')), /requires an https URL/);
 });
 
+for (const scheme of ['http', 'https'])
+  test(`a plug that redirects to another host over ${scheme} has no state, and that host gets no request`, async (t) => {
+    const id = await identity();
+    const other = (scheme === 'https' ? createHttps(id) : createServer()).on(
+      'request',
+      (_, response: ServerResponse) => response.end('{"output":false}'),
+    );
+    let [connections, redirects] = [0, 0];
+    other.on('connection', () => (connections += 1));
+    const origin = `${scheme}://127.0.0.2:${await listen(t, other, '127.0.0.2')}`;
+    const redirect = ({ url = '' }: IncomingMessage, response: ServerResponse): void => {
+      redirects += 1;
+      response.writeHead(307, { location: origin + url }).end();
+    };
+    // The other host even has the pinned certificate.
+    const pin = `, tls: { fingerprint: '${new X509Certificate(id.cert).fingerprint256}' }`;
+    for (const [server, tls] of [
+      [createServer(redirect), ''],
+      [createHttps(id, redirect), pin],
+    ] as const) {
+      const yaml = `{ shelly: { host: '127.0.0.1:${await listen(t, server)}', gen: 3${tls} } }`;
+      const plug = powerSwitches(configs(t, yaml), systemRuntime({}))[0] ?? assert.fail();
+      assert.equal((await plug.status()).power, 'unknown');
+      await assert.rejects(plug.off(), /did not accept the command/);
+    }
+    assert.deepEqual({ connections, redirects }, { connections: 0, redirects: 4 });
+  });
+
 test('a brief 429 is waited out, and a lasting one is reported', async (t) => {
   let [now, busyUntil, commands] = [0, 2_000, 0];
   const server = createServer((_, response) => {

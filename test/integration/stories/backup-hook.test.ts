@@ -51,3 +51,14 @@ for (const [excludePath, isMoved] of [
       'cron 5',
       isMoved ? 'expect running web on pve2' : 'expect nothing runs of web',
     ]));
+
+test('excluded data blocks the failover although logs are excluded too, and only the data is named', () =>
+  playHome(onNode({ excludePath: '/var/log/journal,/srv/photos' }), [
+    'cron',
+    'kill pve1',
+    'cron 5',
+    'run failover web',
+    'expect nothing runs of web',
+    'expect said /srv.photos/',
+    'expect not said /var.log/',
+  ]));
