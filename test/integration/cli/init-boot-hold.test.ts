@@ -8,6 +8,9 @@ import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { uninstallFromCluster } from '../../../lib/features/setup/cli/uninstall-cluster.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { installHoldCommand, removeHoldCommand } from '../../../lib/model/cluster/boot-hold.ts';
+import { withBlocks } from '../../support/harness/inventory.ts';
+import { perform } from '../../support/harness/steps.ts';
+import { stageOf } from '../../support/reads/play.ts';
 import { person } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
 
@@ -56,4 +59,26 @@ test('`uninstall --cluster` keeps the boot hold while another host has a token',
     flags: { passwordFile, yes: true },
   });
   assert.match(printed, /The boot hold stays, because another ProxWarden host/);
+});
+
+test('`uninstall --cluster` keeps the boot hold while the sentinels of another inventory remain', async (t) => {
+  const stage = stageOf('watchdog-setup');
+  t.after(() => stage.close());
+  const UNINSTALL = ['run uninstall --cluster home --yes', 'expect exit 0'];
+  const WATCHDOG = ['run init --watchdog --accept-resets', 'expect exit 0', 'wait 1m'];
+  const withoutWatchdog = withBlocks(
+    `shell: { ssh: { user: root } }\n${stage.scenario.file('inventory.yaml')}`,
+  );
+  stage.inventory(withoutWatchdog);
+  await perform(stage, ...WATCHDOG);
+  stage.inventory(withoutWatchdog);
+  await perform(stage, ...UNINSTALL);
+  await perform(stage, 'expect said /hold stays, because sentinels/', 'expect not said /boot hold on pve1/');
+  await perform(
+    stage,
+    ...WATCHDOG,
+    ...UNINSTALL,
+    'expect no vmid 999980001',
+    'expect said /boot hold on pve1/',
+  );
 });

@@ -82,6 +82,23 @@ describe('a node that has missed a failover', () => {
     assert.deepEqual(house.where('dns', 'web'), ['', '']);
   });
 
+  story(
+    'takes a storage that refuses marks for no witness, if the copy has no backup yet',
+    'QDevice',
+    async (house) => {
+      await house.failOver(
+        'always /PUT .nodes.pve..storage.nas.content.* notes=/ answers 500 notes are not supported',
+        'after /POST .nodes.pve2.lxc.1000101.status.start/: in 1m: kill pve2',
+      );
+      const hasBackup = house.stage.lab.storages.archives.some(({ vmid }) => vmid > 1_000_000);
+      assert.deepEqual([house.replaced.has('dns'), marks(house), hasBackup], [true, 0, false]);
+      await house.step(1, 'revive pve1', 5);
+      assert.deepEqual(house.where('dns', 'web', 'games'), ['', '', 'pve1/120']);
+      assert.match(house.news().at(-1)?.text ?? '', /nas cannot be written/);
+    },
+    { gigabytes: 40 },
+  );
+
   story('waits for the owner without a witness', 'QDevice, no NAS', async (house) => {
     await house.failOver();
     await house.step('kill pve2', 1, 'revive pve1', 8);
