@@ -47,6 +47,18 @@ test('after many nights a keeper has two archives of each guest, and those that 
   await play('expect 2 archives on proxwarden-pve1', 'expect 12 archives on local', CLEAN, 'expect no mail');
 });
 
+for (const skew of ['+5h', '-5h'])
+  test(`a keeper keeps making room while its clock is off by ${skew}`, async (t) => {
+    const play = await keepers(t, { usedMiB: 50 });
+    await play(`clock ${skew}`);
+    for (let night = 0; night < 3; night += 1) await play('wait 1h', 'back up 101 on local', 2);
+    const timesOn = (id: string): number[] =>
+      play.stage.lab.storages.archives
+        .flatMap(({ storage, vmid, at }) => (storage === id && vmid === 101 ? at : []))
+        .toSorted((a, b) => b - a);
+    assert.deepEqual(timesOn('proxwarden-pve2'), timesOn('local').slice(0, 2));
+  });
+
 for (const fault of ['broken', 'stuck'])
   test(`a copy whose link is ${fault} is retried, and reported before the last good one is too old`, async (t) => {
     const play = await keepers(t, { age: '47h', usedMiB: 50 });

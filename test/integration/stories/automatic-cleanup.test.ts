@@ -25,6 +25,21 @@ test('a host whose clock is ahead deletes nothing, and cleans up on time once it
 test('`cleanup --now` needs no clock', () =>
   playHome({ entry: ENTRY }, [...MOVE, 'clock +30d', 'cron', 'run cleanup web --now --yes web', DELETED]));
 
+for (const skew of ['+5h', '-5h'])
+  test(`\`backup prune\` makes room while the clock is off by ${skew}`, () =>
+    playHome(
+      { entry: `${ENTRY}, backup: { storage: nas, keep: { last: 2, daily: 0, weekly: 0, monthly: 0 } }` },
+      [
+        'cron',
+        `clock ${skew}`,
+        ...[1, 2, 3].flatMap(() => ['wait 1h', 'run backup web']),
+        'expect 4 archives of 101 on nas',
+        'run backup prune web',
+        'expect exit 0',
+        'expect 3 archives of 101 on nas',
+      ],
+    ));
+
 test('an age that no node can confirm deletes nothing', () =>
   playHome({ entry: ENTRY }, [...MOVE, 'always /GET .nodes.pve..time/ answers 500 busy', ...WEEK, KEPT]));
 
