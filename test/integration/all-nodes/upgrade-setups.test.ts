@@ -16,9 +16,17 @@ describe('with watchdogs', { skip }, () => {
     'join',
     'join',
   ];
-  for (const upgraded of [['pve1'], ['pve2'], ['pve2', 'pve3'], ['pve1', 'pve2', 'pve3']])
-    test(`pve1 fails after the upgrade of ${upgraded.join(' and ')}, and its guest is failed over`, async (t) => {
-      const world = { vms: [{ vmid: 201, name: 'nvr', node: 'pve2' }] };
+  for (const [failed, guest, upgraded] of [
+    ['pve1', 'web', ['pve1']],
+    ['pve1', 'web', ['pve2']],
+    ['pve1', 'web', ['pve2', 'pve3']],
+    ['pve1', 'web', ['pve1', 'pve2', 'pve3']],
+    ['pve2', 'db', ['pve1']],
+    ['pve2', 'db', ['pve2']],
+    ['pve2', 'db', ['pve1', 'pve3']],
+  ] as const)
+    test(`${failed} fails after the upgrade of ${upgraded.join(' and ')}, and its guest is failed over`, async (t) => {
+      const world = { vms: [{ vmid: 201, name: 'nvr', node: failed === 'pve1' ? 'pve2' : 'pve1' }] };
       const { play, upgrade, titles } = await olderCluster(t, 3, { failover: ', auto: true', world });
       await play(
         'as pve1',
@@ -29,42 +37,52 @@ describe('with watchdogs', { skip }, () => {
       upgrade(...upgraded);
       await play(...service(1));
       titles();
-      await play('kill pve1', ...service(7), 'expect answers web', 'expect copies web 2');
+      await play(`kill ${failed}`, ...service(7), `expect answers ${guest}`, `expect copies ${guest} 2`);
       const sent = titles();
-      assert.equal(sent.filter((title) => title.includes('pve1 is down')).length, 1, sent.join());
+      assert.equal(sent.filter((title) => title.includes(`${failed} is down`)).length, 1, sent.join());
     });
 });
 
 describe('in a mutual pair, whose nodes share no state', { skip }, () => {
   const polls = (count: number): string[] => [`cron on pve1 pve2, ${count} times`, 'join'];
-  for (const upgraded of [['pve1'], ['pve2'], ['pve1', 'pve2']])
-    test(`pve1 fails after the upgrade of ${upgraded.join(' and ')}`, async (t) => {
-      const stage = stageOf('mutual-plain');
-      t.after(() => stage.close());
-      const older = withPrevious(stage, ['pve1', 'pve2']);
-      const alerts = (): string[] =>
-        Object.entries(stage.machines.state('pve2').needs).flatMap(([key, { toldAt }]) =>
-          toldAt === null ? [] : key,
+  for (const [failed, guest, survivor] of [
+    ['pve1', 'web', 'pve2'],
+    ['pve2', 'db', 'pve1'],
+  ] as const)
+    for (const upgraded of [['pve1'], ['pve2'], ['pve1', 'pve2']])
+      test(`${failed} fails after the upgrade of ${upgraded.join(' and ')}`, async (t) => {
+        const stage = stageOf('mutual-plain');
+        t.after(() => stage.close());
+        const older = withPrevious(stage, ['pve1', 'pve2']);
+        const alerts = (): string[] =>
+          Object.entries(stage.machines.state(survivor).needs).flatMap(([key, { toldAt }]) =>
+            toldAt === null ? [] : key,
+          );
+        await perform(stage, ...polls(2));
+        const before = alerts();
+        for (const node of upgraded) older.delete(node);
+        await perform(stage, ...polls(3), 'expect 0 calls of /^POST/');
+        assert.deepEqual(alerts(), before);
+        await perform(stage, `kill ${failed}`, ...polls(4));
+        assert.deepEqual(
+          alerts().filter((key) => !before.includes(key)),
+          [`container ${guest}`],
         );
-      await perform(stage, ...polls(2));
-      const before = alerts();
-      for (const node of upgraded) older.delete(node);
-      await perform(stage, ...polls(3), 'expect 0 calls of /^POST/');
-      assert.deepEqual(alerts(), before);
-      await perform(stage, 'kill pve1', ...polls(4));
-      assert.deepEqual(
-        alerts().filter((key) => !before.includes(key)),
-        ['container web'],
-      );
-      await perform(stage, 'as pve2', 'run fence confirm pve1', 'cron', 'expect running web on pve2');
-      await perform(
-        stage,
-        'revive pve1',
-        ...polls(3),
-        'expect running web on pve2',
-        'expect running db on pve2',
-      );
-    });
+        await perform(
+          stage,
+          `as ${survivor}`,
+          `run fence confirm ${failed}`,
+          'cron',
+          `expect running ${guest} on ${survivor}`,
+        );
+        await perform(
+          stage,
+          `revive ${failed}`,
+          ...polls(3),
+          `expect running web on ${survivor}`,
+          `expect running db on ${survivor}`,
+        );
+      });
 });
 
 describe('on a single host', { skip }, () => {
