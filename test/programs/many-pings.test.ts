@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { probeAll } from '../../lib/observe/checks/probe-pool.ts';
 import { systemClock } from '../../lib/util/clock.ts';
-import { pathWith } from '../support/observe/probe-helpers.ts';
+import { eventually, isWritten, lives, pathWith, probe, script } from '../support/observe/probe-helpers.ts';
 
 const skip = !existsSync('/usr/bin/ping') && 'ping is not installed';
 
@@ -24,3 +25,31 @@ test(
     assert.deepEqual([results.size, failed], [500, []]);
   },
 );
+
+test('500 pings without a reply all count as silence, and leave no process', async (t) => {
+  // This ping sends nothing. Its time is up as soon as it has started.
+  const { dir } = script(t, 'ping', 'for host; do :; done; echo $$ >"$PATH/$host"; exec /bin/sleep 60');
+  const hosts = Array.from({ length: 500 }, (_, n) => `127.3.${n >> 8}.${n & 255}`);
+  const results = await probeAll(
+    hosts.map((host) => ({
+      key: host,
+      spec: { kind: 'ping', host, label: host, timeoutMs: 30_000, attempts: 1 },
+    })),
+    (spec, signal, host) =>
+      probe(spec, {
+        timeoutMs: spec.timeoutMs,
+        path: dir,
+        signal,
+        timesOutWhen: () => isWritten(join(dir, host)),
+      }),
+    { clock: systemClock },
+  );
+  assert.deepEqual(
+    [...results.values()]
+      .flat()
+      .map(({ ok, answered, unknown = false, reason }) => [ok, answered, unknown, reason]),
+    hosts.map(() => [false, false, false, 'no response within 30 s']),
+  );
+  const pids = hosts.map((host) => Number(readFileSync(join(dir, host), 'utf8')));
+  await eventually('all pings have ended', () => !pids.some(lives), 10_000);
+});

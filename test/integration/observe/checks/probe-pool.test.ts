@@ -158,6 +158,24 @@ test('hanging sockets release their slots, but hanging plugins keep theirs', asy
   assert.equal(clock.now() - begun, 20_001);
 });
 
+test('500 pings without a reply take eight timeouts, and delay no other kind of check', async () => {
+  const clock = new VirtualClock();
+  const begun = clock.now();
+  const endedAt = new Map<string, number>();
+  const pings = Array.from({ length: 500 }, (_, n) => spec('ping', String(n)));
+  const all = probeAll(
+    [...pings, spec('tcp', 'tcp'), spec('exec', 'exec')].map((each) => ({ key: each.label, spec: each })),
+    async (each) => {
+      await clock.sleep(each.kind === 'ping' ? 3_000 : 1);
+      endedAt.set(each.kind, clock.now() - begun);
+      return { ...passed(each), ok: each.kind !== 'ping' };
+    },
+    { clock },
+  );
+  await clock.run(all);
+  assert.deepEqual(Object.fromEntries(endedAt), { tcp: 1, exec: 1, ping: 24_000 });
+});
+
 test('an overloaded process starts no more checks than it has slots for', async () => {
   const clock = new VirtualClock();
   let started = 0;
