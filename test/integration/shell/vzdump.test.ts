@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { chmodSync, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { scriptOf } from '../../../lib/shell/scripts.ts';
@@ -21,12 +21,12 @@ async function backUp(
   t: TestContext,
   floorBytes: number,
   work: string,
+  programs: Readonly<Record<string, string>> = {},
 ): Promise<{ root: string; seen: string[] }> {
-  const root = folder(t, {
-    'bin/uname': '#!/bin/sh\necho pve1\n',
-    'bin/vzdump': `#!/bin/sh${VZDUMP}${work}\n`,
-  });
-  for (const name of ['uname', 'vzdump']) chmodSync(join(root, 'bin', name), 0o755);
+  const root = folder(t, {});
+  mkdirSync(join(root, 'bin'));
+  for (const [name, text] of Object.entries({ uname: 'echo pve1', vzdump: VZDUMP + work, ...programs }))
+    writeFileSync(join(root, 'bin', name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
   const [directory, rules] = [join(root, 'my disk'), join(root, 'etc/tmpfiles.d')];
   for (const each of [directory, rules]) mkdirSync(each, { recursive: true });
   const order = {
@@ -66,6 +66,15 @@ test('vzdump gets a directory that others can enter, which is removed afterwards
 });
 
 test('a backup that reaches the reserve is interrupted', async (t) => {
-  const { root } = await backUp(t, Number.MAX_SAFE_INTEGER, 'sleep 15; touch "$ROOT/finished"');
-  assert.ok(!existsSync(join(root, 'finished')));
+  // The disk has exactly the reserve, until vzdump writes. It goes on until the test's files are removed.
+  const work = `
+trap 'echo interrupted >>"$ROOT/seen"; exit 1' TERM
+echo writing >>"$ROOT/seen"
+touch "$ROOT/full"
+while [ -e "$ROOT/full" ]; do :; done`;
+  const { seen } = await backUp(t, 4096, work, {
+    stat: `[ "$1" = -f ] || exec /usr/bin/stat "$@"; [ -e "$ROOT/full" ] && echo 4095 || echo 4096`,
+    sleep: '',
+  });
+  assert.deepEqual(seen.slice(-2), ['writing', 'interrupted']);
 });

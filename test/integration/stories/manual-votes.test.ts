@@ -46,10 +46,16 @@ story(
   {},
   async (play) => {
     await play.home.step('back up 101 on nas');
+    const received = play.listen();
     const newestAt = Math.max(...play.stage.lab.storages.archives.map(({ at }) => at));
     await play.home.step('kill pve1');
     await play.minutes(3);
     assert.equal(play.stage.state().needs['sight']?.about?.backupAt, newestAt);
+    const time = new Date(newestAt).toISOString().slice(11, 16);
+    assert.deepEqual(
+      received().map(({ text }) => /^A failover loses the changes since (\S+) \(2 min/m.exec(text)?.[1]),
+      [time],
+    );
   },
 );
 

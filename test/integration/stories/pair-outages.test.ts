@@ -1,6 +1,7 @@
 /** The two instances of a mutual pair tell one story of an outage, and neither leaves a guest down for the other. */
 
 import assert from 'node:assert/strict';
+import { MINUTE_MS } from '../../../lib/util/units.ts';
 import { story, type Play } from '../../compare/directed.ts';
 import { disturb } from '../../compare/troubles.ts';
 import { arm } from '../../support/harness/armed.ts';
@@ -40,6 +41,11 @@ story('a node that has just returned is not blamed for the outage before', PAIR,
   await play.home.step('revive pve1');
   play.breakService('pve1');
   await play.minutes(5);
+  // For pve2, the outage has never ended. pve1 has started the guest, and reports that it fails.
+  const since = play.stage.machines.state('pve2').containers['web']?.firstFailureAt ?? assert.fail();
+  assert.ok(play.stage.clock.now() - since > 30 * MINUTE_MS);
+  assert.deepEqual([play.isUp, play.running?.node], [false, 'pve1']);
+  assert.ok(received().some(({ title }) => title === 'web is down'));
   assert.deepEqual(
     received().filter(({ text }) => text.includes('has not noticed')),
     [],
