@@ -15,6 +15,7 @@ testRandomStories({
   fixed: { seeds: [1, 2], runs: SOAK ? 150 : 1 },
   written: [
     '1 times /GET .*status.current/ waits 2s',
+    'after /GET .*status.current/: runners on pve2 die',
     'doom 9 writes',
     'on pve1: run failover web --planned --yes',
   ],

@@ -155,6 +155,7 @@ test('a full inventory is resolved', (t) => {
       identity: 'new-vmid',
       proof: 'stopped',
       returnRisk: 'refused',
+      autoRestart: false,
       autostart: 'pve',
       cooldownMs: 3_600_000,
       unseenRisk: 'refused',
