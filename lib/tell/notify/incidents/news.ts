@@ -152,9 +152,13 @@ export function recordMessage(
     const incident = (incidents[guest] ??= { sent: {} });
     const comparison = compare(incident, guest, target, progress);
     const [{ last, standing }, notice] = [comparison, said.get(guest)];
-    // A message about something else quotes a step that still applies. So it withdraws one that it does not quote.
+    // A message about something else quotes a step that still applies. So it withdraws one that it neither quotes
+    // nor offers as a button.
     const withdraws =
-      last?.step !== undefined && standing.asking === undefined && !stillApplies(last, comparison);
+      last?.step !== undefined &&
+      standing.asking === undefined &&
+      !stillApplies(last, comparison) &&
+      !notices.some(({ action }) => action !== undefined && action.place === last.step?.node);
     if (notice === undefined && !withdraws) continue;
     const given = last === undefined || standing.answeredAt > last.at ? [] : last.given;
     const { step, next, remedies = [], about } = notice ?? {};
