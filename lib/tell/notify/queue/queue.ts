@@ -182,10 +182,15 @@ function releasedAsides(
 ): OutboxEntry[] {
   const isDetail = ({ urgency, next }: Notice): boolean => urgency === 'info' && next === undefined;
   const reminded = new Set(news.filter(({ about }) => about?.since !== undefined).flatMap(guestsOf));
+  const heldSince = (notice: Notice): number =>
+    Math.min(
+      notice.at,
+      ...guestsOf(notice).map((guest) => getOwn(state.containers, guest)?.lastHealthyAt ?? now),
+    );
   const isOverdue = (notice: Notice): boolean =>
     notice.urgency === 'warning' &&
     needKeyOf(notice) !== undefined &&
-    (now - notice.at >= MAX_HELD_MS || guestsOf(notice).every((guest) => reminded.has(guest)));
+    (now - heldSince(notice) >= MAX_HELD_MS || guestsOf(notice).every((guest) => reminded.has(guest)));
   const isOver = (notice: Notice): boolean =>
     guestsOf(notice).every(
       (guest) => !Object.hasOwn(outbox.incidents, guest) && (isDetail(notice) || !queuedGuests.has(guest)),
