@@ -27,6 +27,7 @@ const SAMPLE = [
   'three-nodes web pve1 8 1000',
   'mutual hass pve1 6 0',
   'qdevice web pve1 13 1000',
+  'on-two web pve2 2 0',
 ];
 
 /** Returns the number of the failback's writing calls. A point without a node is an undisturbed failback. */

@@ -127,7 +127,11 @@ export function requireRunning({ operations }: Session, guest: ProtectedGuest, i
   const op = operations.load(id);
   if (op.container !== guest.name)
     throw new InputError(`${op.id} is an operation of ${op.container}, not of ${guest.name}`);
-  if (op.status !== 'running') throw new InputError(`${op.id} has already ended (${op.status})`);
+  if (op.status !== 'running')
+    // A scheduled run may have ended it since this command was advised.
+    throw new InputError(`${op.id} has already ended (${op.status})`, {
+      hint: `if ${guest.name} is still down, run \`proxwarden failover ${guest.name}\``,
+    });
   return op;
 }
 
