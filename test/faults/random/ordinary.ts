@@ -88,7 +88,8 @@ const TROUBLES: Readonly<Record<string, fc.Arbitrary<string[]>>> = {
     }),
   'a container reboots': fc
     .tuple(begins, seconds(3, 60), container)
-    .map(([at, lasts, { vmid }]) => spell(at, lasts, `crash ${vmid}`, `start ${vmid} by hand`)),
+    // ProxWarden may have started it by then.
+    .map(([at, lasts, { vmid, name }]) => spell(at, lasts, `crash ${vmid}`, `start of ${name} by hand`)),
   'a switch or a spanning tree cuts a node off': fc
     .tuple(begins, seconds(2, 50), node)
     .map(([at, lasts, n]) => spell(at, lasts, `cut ${n}`, `mend ${n}`)),

@@ -23,11 +23,13 @@ export const EPISODES: Readonly<Record<string, Episode>> = {
     await home.minutes(1);
     // A large guest needs a second command, whose result is another event. Until then it fits on no other node.
     const secondFailback = home.setup.isLarge ? 1 : 0;
-    // Down, recovered, node back and returned. Answers to buttons, and advice for jobs and votes, are further events.
+    // Down, recovered, node back and returned. Answers to buttons, and advice for jobs and votes with its all-clear, are further events.
     const titles = home.inbox
       .slice(before)
       .flatMap(({ title, text }) =>
-        /`pve(sh|cm) /.test(text) || (home.setup.isLarge && /^web would not|risk to web is gone/.test(title))
+        /`pve(sh|cm) /.test(text) ||
+        /^Resolved: .* no job update$/.test(title) ||
+        (home.setup.isLarge && /^web would not|risk to web is gone/.test(title))
           ? []
           : [title],
       );

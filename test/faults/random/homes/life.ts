@@ -9,8 +9,9 @@ import { physicallyFitting, reserveOf } from './capacity.ts';
 import type { Home } from './home.ts';
 import { poolOf, type Guest } from './layout.ts';
 
+const Prediction = z.object({ container: z.string(), outcome: z.string(), commands: z.array(z.string()) });
 const Audit = z.object({
-  nodes: z.array(z.object({ containers: z.array(z.object({ container: z.string(), outcome: z.string() })) })),
+  nodes: z.array(z.object({ containers: z.array(Prediction) })),
   notVerified: z.array(z.object({ container: z.string(), key: z.string(), text: z.string() })),
 });
 const Jobs = z.object({ data: z.array(z.record(z.string(), z.unknown())) });
@@ -142,7 +143,7 @@ class Life {
     await this.#backups.checkRemoval();
   }
 
-  /** The guests that `audit` expects to recover if their node fails. */
+  /** The guests that `audit` expects to recover if their node fails. This owner accepts no outdated backup. */
   async predicted(): Promise<Set<string>> {
     const { stage } = this.#home;
     stage.who = 'pve2';
@@ -155,7 +156,10 @@ class Life {
     const all = nodes
       .flatMap(({ containers }) => containers)
       .filter(({ container }) => !this.#doubtful.has(container));
-    return new Set(all.flatMap(({ container, outcome }) => (outcome === 'stays-down' ? [] : container)));
+    const recovering = all.filter(
+      ({ outcome, commands }) => outcome !== 'stays-down' && !commands.join().includes('--accept-data-loss'),
+    );
+    return new Set(recovering.map(({ container }) => container));
   }
 
   async outage(recovering: ReadonlySet<string>): Promise<void> {
