@@ -309,6 +309,21 @@ test('a job that would use up the reserve only until it prunes is named in advan
   await home.steps('expect finding backup-job-unguarded');
 });
 
+test("a job is also named in advance if the node's own storage has a separate volume", async (t) => {
+  const home = await archiveHome(t, {
+    containers: [ct(101, 'cloud', 'pve1', 10)],
+    jobs: [{ id: 'mine', storage: 'local', schedule: '21:00', prune: { 'keep-last': 1 } }],
+    backups: [{ vmid: 101, storage: 'local', age: '3h' }],
+  });
+  await home.init();
+  const own = home.stage.lab.storages.demand('proxwarden-pve1', 'pve1');
+  Object.assign(own, { within: 'local-lvm', sizeMiB: 50_000, sizeMiBOn: undefined });
+  await home.polls(4);
+  await home.steps('expect no finding backup-job-unguarded');
+  home.squeeze('pve1', RESERVE + 3);
+  await home.steps('expect finding backup-job-unguarded');
+});
+
 test('a job that would fill a disk with the archives of recovered guests is named during the outage', async (t) => {
   const home = await archiveHome(t, {
     containers: [ct(101, 'cloud', 'pve1', 10)],

@@ -25,7 +25,8 @@ export function checkArchiveSpace(context: DoctorContext): DoctorFinding[] {
     const space = spaceFactsOf(cluster, copied, from, archives);
     const input = inputOf(space);
     // During an outage, a job also backs up the recovered guests, so it is most likely to fill a disk then.
-    const ofJobs = space === null ? inputOf(spaceFactsOf(cluster, copied, from, outageArchives)) : input;
+    const present = space ?? spaceFactsOf(cluster, copied, from, outageArchives);
+    const ofJobs = inputOf(present && onDisksOfJobs(present));
     const unkept = exposed.flatMap(({ guest }) => (guest.backup.copy?.keep === 0 ? guest.name : []));
     return [
       ...checkUnkept(cluster, unkept, input),
@@ -57,6 +58,18 @@ function spaceFactsOf(
   return sites.length < nodes.length
     ? null
     : { sites, from, storages: view.storages, guests: view.guests, jobs, measured };
+}
+
+/** A node's own storage may have a separate volume or disk. */
+function onDisksOfJobs(space: SpaceFacts): SpaceFacts {
+  const sites = space.sites.map((site) => {
+    const disk = space.storages.find(
+      ({ node, storage, active, shared }) =>
+        node === site.node && storage === space.from && active && !shared,
+    );
+    return { ...site, disk: disk ?? site.disk };
+  });
+  return { ...space, sites };
 }
 
 function about({ name: cluster }: ClusterContext, name: string): Subject {

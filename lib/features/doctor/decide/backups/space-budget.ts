@@ -118,7 +118,7 @@ export function budgetInput(
     return {
       name: node,
       free:
-        Math.min(freeBytes(disk) - floor, spareInPool(pool, space)) -
+        Math.min(freeBytes(disk) - floor, disk.storage === space.from ? Infinity : spareInPool(pool, space)) -
         (hasJobs ? pendingJobBytes(node, cluster, space, sizeOf) : 0),
       pool:
         pool === undefined
