@@ -76,8 +76,12 @@ export class RenamedClusterError extends InventoryError {
  * Throws RenamedClusterError, but only if a last valid inventory can stand in. Unchanged files are no excuse: this host
  * may have been off while the cluster had another name.
  */
-export function assertClusterNames({ inventory }: OpenedInventory, folders: RunDirs, runtime: Runtime): void {
+export function assertClusterNames(opened: OpenedInventory, folders: RunDirs, runtime: Runtime): void {
+  const { inventory } = opened;
+  const { local } = stateLocation(folders.state);
   try {
+    const isStored = isInventoryStored(local, inventoryStamp(opened, folders));
+    if (!isStored && readStoredInventory(local, folders.inventory) === null) return;
     const running = openOperations(folders.state, { clock: runtime.clock, ...runtime.runner }).running();
     const renamed = renamedClusters(inventory, openLatestState(folders.state, runtime).read(), running).map(
       ({ from, to }) => ({
@@ -93,9 +97,7 @@ export function assertClusterNames({ inventory }: OpenedInventory, folders: RunD
         },
       }),
     );
-    const { local } = stateLocation(folders.state);
-    if (renamed.length > 0 && readStoredInventory(local, folders.inventory) !== null)
-      throw new RenamedClusterError(renamed);
+    if (renamed.length > 0) throw new RenamedClusterError(renamed);
   } catch (error) {
     // A command that needs the state reports its problems itself.
     if (!(error instanceof StateError) && errnoOf(error) === undefined) throw error;
