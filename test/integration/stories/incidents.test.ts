@@ -126,6 +126,34 @@ story('a refused recipient does not keep the next step from the others', { nodes
   );
 });
 
+story(
+  'a maintenance does not withdraw the step of an operation that is stuck',
+  { setup: 'plugs', nodes: 3, gigabytes: 20 },
+  async (play) => {
+    await play.home.step('after /POST .nodes.pve2.lxc /: in 5s: hang pve2', 'kill pve1');
+    await play.minutes(16);
+    const received = play.listen();
+    await play.run('maintenance web --for 15m');
+    await play.minutes(25);
+    assert.deepEqual(titlesOf(received()), ['web is in maintenance', 'web is out of maintenance']);
+    for (const each of received()) assert.match(stepOf(each), /systemctl status pveproxy/);
+  },
+);
+
+story(
+  'a failed node of a pair is not reported again during its failover',
+  { setup: 'mutual', gigabytes: 50 },
+  async (play) => {
+    await play.home.step('kill pve1');
+    await play.minutes(10);
+    const received = play.listen();
+    await play.run('failover --node pve1');
+    await play.minutes(5);
+    assert.ok(play.isUp);
+    assert.deepEqual(received().flatMap(stepOf).filter(Boolean), []);
+  },
+);
+
 story('starts that keep failing withdraw no step', {}, async (play) => {
   play.edit(['defaults', 'failover'], { autoRestart: true, verify: '5m', restoreStorage: 'local-lvm' });
   const received = play.listen();

@@ -208,7 +208,8 @@ export function quotedSteps(
       const comparison = compare(incident, guest, target, progress);
       const { last, standing } = comparison;
       const hasCondition = standing.asking !== undefined && roleOf(standing.asking) !== 'event';
-      if (hasCondition || isHealthy(progress.state, guest)) return [];
+      // The stored alerts are quoted only for a guest without an operation.
+      if ((hasCondition && standing.operation === undefined) || isHealthy(progress.state, guest)) return [];
       if (last !== undefined && stillApplies(last, comparison) && !updated.has(guest)) return [[guest, last]];
       return standing.unseenSince === undefined ? [] : [[guest, null]];
     }),

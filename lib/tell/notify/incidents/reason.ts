@@ -63,7 +63,7 @@ function reasonForStep(
   asking: Notice,
   step: OwnerStep,
   last: Sent,
-  { incident: { remindedAt = 0 }, standing: { answeredAt, isPaused, mayWait }, now }: Comparison,
+  { incident: { remindedAt = 0 }, standing: { answeredAt, isPaused, mayWait, operation }, now }: Comparison,
 ): Reason | 'soon' | null {
   const isWithin = (ms: number, since: number): boolean => mayWait && Math.abs(now - since) <= ms;
   const afterGap = (reason: Reason): Reason | 'soon' => (isWithin(STEP_GAP_MS, last.at) ? 'soon' : reason);
@@ -73,7 +73,8 @@ function reasonForStep(
   if (step.risksData === true && !asksNothingNew(step, last.step)) return 'step';
   // The owner's own pause is no news.
   if (isPaused) return null;
-  if (answeredAt > last.at) return afterGap('step');
+  // A failed node stays out of sight while the failover that the owner has confirmed is running.
+  if (answeredAt > last.at && (operation === undefined || step.node === undefined)) return afterGap('step');
   if (asksNothingNew(step, last.step)) return null;
   // Each return of an earlier step must last three times as long as the one before: 3, 9, 27 minutes and so on.
   const returns = last.given.length - new Set(last.given).size;

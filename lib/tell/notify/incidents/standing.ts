@@ -63,10 +63,14 @@ export function standingOf(incident: Incident, guest: string, progress: Progress
   };
 }
 
-function answerTime({ answeredAt }: Incident, guest: string, { state, running, now }: Progress): number {
+function answerTime({ answeredAt = 0 }: Incident, guest: string, { state, running, now }: Progress): number {
   const { current = null, ackedAt } = getOwn(state.containers, guest) ?? {};
+  // An operation continues in a pause or a maintenance, and so does what it waits for.
+  const isUnaffected = running.some(
+    ({ container, createdAt }) => container === guest && createdAt < answeredAt,
+  );
   return latest(now, [
-    answeredAt,
+    isUnaffected ? 0 : answeredAt,
     ackedAt,
     current === null ? 0 : getOwn(state.fenceConfirmed, nodeKey(current))?.at,
     ...running.map((op) => (op.container === guest && op.action?.mode === 'by-hand' ? op.createdAt : 0)),

@@ -144,14 +144,16 @@ export function openAlerts(
   const busy = new Set([...moving, ...quoted.keys()]);
   const sent = Object.entries(state.needs)
     .filter(
-      ([key, { toldAt, dormant, isUnknown, about }]) =>
+      ([key, { toldAt, dormant, isUnknown, about, next, parts = [] }]) =>
         toldAt !== null &&
         dormant !== true &&
         (isUnknown !== true || kindOf(key) !== 'ahead') &&
         // Powering a node on would cancel its failovers.
         !(kindOf(key) === 'off' && busy.size > 0) &&
+        // The guests of a stand-alone node have their own alerts.
+        !(about?.kind === 'unreachable' && next === undefined) &&
         // The operator has answered the alert about a node whose guests are being recovered.
-        !(kindOf(key) === 'sight' && about?.guests?.some((name) => busy.has(name)) === true),
+        !(kindOf(key) === 'sight' && [...(about?.guests ?? []), ...parts].some((name) => busy.has(name))),
     )
     .map(([key, need]) => [key, { ...need, title: sentTitle(need) }] as const);
   const elsewhere = sent.flatMap(([key, { title, next }]) =>
