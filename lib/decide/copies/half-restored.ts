@@ -36,9 +36,9 @@ export function destroyPartialCopyCommand(guest: GuestRef): string {
  * else.
  */
 export function deletionAdvice(detail: GuestDetail, isOwnVmid: boolean): string {
-  const unlock = detail.lock === null ? '' : `\`${guestCommand(detail, 'unlock')}\` and `;
+  const unlock = detail.lock === null ? '' : `${guestCommand(detail, 'unlock')} && `;
   const destroy = isOwnVmid
-    ? `\`${guestCommand(detail, 'destroy')}\` (this also deletes the permissions and pool membership of ${guestLabel(detail)})`
-    : `\`${destroyPartialCopyCommand(detail)}\``;
-  return `if no restore is still running, log in to ${detail.node} and run ${unlock}${destroy}`;
+    ? `\`${unlock}${guestCommand(detail, 'destroy')}\` (this also deletes the permissions and pool membership of ${guestLabel(detail)})`
+    : `\`${unlock}${destroyPartialCopyCommand(detail)}\``;
+  return `if no restore is still running, log in to ${detail.node} and run ${destroy}`;
 }

@@ -52,7 +52,7 @@ story('cleanup names a partial copy that only root can delete', {}, async (play)
   await play.minutes(20);
   assert.deepEqual([play.running?.vmid, play.copies], [101, [1000101]]);
   const { output } = await play.run('cleanup web --now');
-  assert.match(output, /CT 1000101 on pve2 .*is kept.*`pct unlock 1000101` and `pct destroy 1000101/);
+  assert.match(output, /CT 1000101 on pve2 .*is kept.*`pct unlock 1000101 && pct destroy 1000101/);
   assert.doesNotMatch(output, /nothing to clean up|no old copies/);
 });
 

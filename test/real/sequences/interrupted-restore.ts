@@ -23,7 +23,7 @@ async function clearRemains(
 ): Promise<void> {
   if (access === 'token') {
     const advice = new RegExp(
-      `left over from the interrupted restore.*\`(pct unlock ${vmid})\` and \`(pct destroy ${vmid}[^\`]*)\``,
+      `left over from the interrupted restore.*\`(pct unlock ${vmid}) && (pct destroy ${vmid}[^\`]*)\``,
     );
     const { output } = await proxwarden.pollUntil('the leftovers are reported', (run) =>
       advice.test(run.output),

@@ -23,7 +23,7 @@ import type { Situation } from '../../../model/situation.ts';
 import type { GuestState, State } from '../../../model/state/state.ts';
 import { addTo } from '../../../util/lists.ts';
 import type { Kind } from '../facts/catalogue.ts';
-import { stepOf } from '../facts/items.ts';
+import { commandsIn, stepOf } from '../facts/items.ts';
 import { splitOffStep, worded, type Alert } from '../facts/notices.ts';
 import {
   failedNodeOf,
@@ -260,7 +260,9 @@ export function errorStateReason(
   guest: string,
   record: GuestState | undefined,
 ): Pick<Alert, 'text' | 'next'> {
-  const { reason: text = '', next } = record?.error ?? {};
+  const { reason: text = '' } = record?.error ?? {};
+  // Some failures have their advice only in their text.
+  const next = record?.error?.next ?? (commandsIn(text).length > 0 ? text : undefined);
   const ack = `\`proxwarden ack ${guest}\``;
   // The step of the failed operation is more exact, and its failover skips the restart that follows an `ack`.
   if (next !== undefined && record?.down === true && record.verdict?.kind !== 'healthy')

@@ -125,8 +125,11 @@ function setbackOf({
   remedies,
   [INTERNAL]: ending,
 }: Ended): Pick<Notice, 'step' | 'isAnswer'> {
+  // After an automatic attempt that did not succeed, the next poll retries or has an alert.
+  const isRetried = ending?.isAutomatic === true && (ending.statusLabel ?? status) !== status;
+  const asksNothing = status === 'cancelled' && (next === undefined || isRetried);
   return {
-    ...(status === 'cancelled' && next === undefined ? {} : { step: stepOf({ next, remedies }, of) }),
+    ...(asksNothing ? {} : { step: stepOf({ next, remedies }, of) }),
     ...(ending?.isAutomatic === true ? {} : { isAnswer: true }),
   };
 }
@@ -194,11 +197,15 @@ function resultText(result: Result): Pick<Notice, 'text' | 'next'> {
 }
 
 function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 'repeats'> {
-  const { warnings, upForMs = 0, wasDown = true } = event[INTERNAL] ?? {};
-  if (event.of === 'failover')
-    return warnings?.length !== 0 || event.next !== undefined
-      ? { joins: upForMs < UP_DELAY_MS ? 'move' : 'backups' }
-      : { joins: 'move', repeats: `${event.operation} answers` };
+  const { warnings, warningSteps = [], upForMs = 0, wasDown = true } = event[INTERNAL] ?? {};
+  if (event.of === 'failover') {
+    const asks = warningSteps.length > 0 || event.next !== undefined;
+    return {
+      joins: (warnings?.length !== 0 || asks) && upForMs >= UP_DELAY_MS ? 'backups' : 'move',
+      // A warning that asks for nothing is no reason for a second all-clear.
+      ...(asks || warnings === undefined ? {} : { repeats: `${event.operation} answers` }),
+    };
+  }
   // The start after a boot ends no outage.
   return event.of === 'start' && !wasDown ? { follows: 'down' } : { joins: 'recovery' };
 }

@@ -1,7 +1,7 @@
 /** While a guest is down, events and conditions only update its incident. news.ts derives the messages from it. Pure. */
 
 import * as z from 'zod';
-import { conditionOf } from '../../../model/conditions.ts';
+import { conditionOf, kindOf } from '../../../model/conditions.ts';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import { OwnerStep } from '../../../model/owner-step.ts';
 import type { State } from '../../../model/state/state.ts';
@@ -18,6 +18,8 @@ const Sent = z.object({
   next: z.string().optional(),
   /** Without a step: until when it holds (invariant 17). */
   until: z.number().optional(),
+  /** When a later message about something else has asked for a step. */
+  askedAt: z.number().optional(),
   /** The ids of the steps since the owner last acted, oldest first. */
   given: z.array(z.string()),
 });
@@ -70,12 +72,14 @@ const OWN: ReadonlySet<string> = new Set<Kind>([
   'again',
 ]);
 
+const OF_OUTAGES: ReadonlySet<string | undefined> = new Set(['container', 'down']);
+
 export function roleOf(notice: Notice): Role {
   const { topic, urgency, about, step } = notice;
   const { kind = '', state, since } = about ?? {};
   if (topic === 'down') return 'cause';
-  // The owner may be waiting for the result of their command on the phone.
-  if (notice.isAnswer === true) return 'own';
+  // The owner may be waiting for the result of their command. Its step is that of the incident, like any other.
+  if (notice.isAnswer === true && step === undefined) return 'own';
   if (EVENTS.has(kind)) return 'event';
   if (ENDS.has(kind)) return 'end';
   // A node or a cluster that is out of sight is news beyond the guests that its alert names.
@@ -127,6 +131,9 @@ export function applyNotice(incidents: Incidents, notice: Notice, state: State):
   if (notice.isAnswer === true)
     for (const [guest, incident] of Object.entries(incidents))
       if (isCoveredBy(notice, guest, state)) incident.answeredAt = at;
+  // Any alert about the guest renews the time in the state, which must not pass for a step that was sent elsewhere.
+  const own = getOwn(incidents, notice.container ?? '');
+  if (own !== undefined && OF_OUTAGES.has(kindOf(needKeyOf(notice) ?? ''))) own.alertedAt = at;
   if (role === 'end') {
     for (const guest of guests) delete incidents[guest];
     return role;

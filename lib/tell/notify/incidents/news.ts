@@ -159,7 +159,11 @@ export function recordMessage(
       standing.asking === undefined &&
       !stillApplies(last, comparison) &&
       !notices.some(({ action }) => action !== undefined && action.place === last.step?.node);
-    if (notice === undefined && !withdraws) continue;
+    if (notice === undefined && !withdraws) {
+      if (last !== undefined && notices.some(({ next }) => next !== undefined))
+        incident.sent[target.name] = { ...last, askedAt: now };
+      continue;
+    }
     const given = last === undefined || standing.answeredAt > last.at ? [] : last.given;
     const { step, next, remedies = [], about } = notice ?? {};
     const id = idOf(step) ?? '';

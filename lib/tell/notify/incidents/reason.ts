@@ -66,15 +66,17 @@ function reasonForStep(
   { incident: { remindedAt = 0 }, standing: { answeredAt, isPaused, mayWait, operation }, now }: Comparison,
 ): Reason | 'soon' | null {
   const isWithin = (ms: number, since: number): boolean => mayWait && Math.abs(now - since) <= ms;
-  const afterGap = (reason: Reason): Reason | 'soon' => (isWithin(STEP_GAP_MS, last.at) ? 'soon' : reason);
-  if (last.step === undefined) return 'step';
+  const { askedAt = last.step === undefined ? -Infinity : last.at } = last;
+  const afterGap = (reason: Reason): Reason | 'soon' => (isWithin(STEP_GAP_MS, askedAt) ? 'soon' : reason);
+  if (last.step === undefined)
+    return step.node !== undefined || step.risksData === true ? 'step' : afterGap('step');
   if (step.node !== undefined && step.node !== last.step.node) return 'node';
   if (remindedAt > last.at) return step.risksData === true ? 'reminder' : afterGap('reminder');
   if (step.risksData === true && !asksNothingNew(step, last.step)) return 'step';
   // The owner's own pause is no news.
   if (isPaused) return null;
-  // A failed node stays out of sight while the failover that the owner has confirmed is running.
-  if (answeredAt > last.at && (operation === undefined || step.node === undefined)) return afterGap('step');
+  // A failed node keeps its alert while the failover that the owner has confirmed is running.
+  if (answeredAt > last.at && operation === undefined) return afterGap('step');
   if (asksNothingNew(step, last.step)) return null;
   // Each return of an earlier step must last three times as long as the one before: 3, 9, 27 minutes and so on.
   const returns = last.given.length - new Set(last.given).size;

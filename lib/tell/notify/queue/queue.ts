@@ -1,11 +1,12 @@
 /** The content of the outbox, and how notices and incidents fill its queue. Pure. */
 
 import * as z from 'zod';
+import { kindOf } from '../../../model/conditions.ts';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import { idOf } from '../../../model/owner-step.ts';
 import { getOwn, groupBy } from '../../../util/lists.ts';
 import { HOUR_MS } from '../../../util/units.ts';
-import { asOf, needKeyOf, Notice, withNeed } from '../facts/notices.ts';
+import { asOf, HOLD_MS, needKeyOf, Notice, withNeed } from '../facts/notices.ts';
 import type { Progress } from '../facts/progress.ts';
 import {
   applyNotice,
@@ -191,7 +192,15 @@ function releasedAsides(
     notice.urgency === 'warning' &&
     needKeyOf(notice) !== undefined &&
     (now - heldSince(notice) >= MAX_HELD_MS || guestsOf(notice).every((guest) => reminded.has(guest)));
+  // The daily check pauses during an operation, so what it has found may have ended long ago.
+  const isStale = (notice: Notice): boolean =>
+    kindOf(needKeyOf(notice) ?? '') === 'ahead' &&
+    guestsOf(notice).some((guest) => {
+      const movedAt = getOwn(state.containers, guest)?.lastFailoverAt ?? 0;
+      return movedAt > (state.ahead?.at ?? 0) && now - movedAt < HOLD_MS;
+    });
   const isOver = (notice: Notice): boolean =>
+    !isStale(notice) &&
     guestsOf(notice).every(
       (guest) => !Object.hasOwn(outbox.incidents, guest) && (isDetail(notice) || !queuedGuests.has(guest)),
     );
