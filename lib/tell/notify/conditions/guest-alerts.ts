@@ -20,7 +20,7 @@ import type { Operation } from '../../../model/operation.ts';
 import { countDoneSteps } from '../../../model/phase.ts';
 import { nextStep } from '../../../model/remedy.ts';
 import type { Situation } from '../../../model/situation.ts';
-import type { GuestState, State } from '../../../model/state/state.ts';
+import type { State } from '../../../model/state/state.ts';
 import { addTo } from '../../../util/lists.ts';
 import type { Kind } from '../facts/catalogue.ts';
 import { commandsIn, stepOf } from '../facts/items.ts';
@@ -112,10 +112,12 @@ function obstacles(
   const off = new Set(guestsInErrorState(state, decisions));
   const reasons: Reasons = new Map();
   for (const name of off)
-    addTo(reasons, name, {
-      ...(ofNode.get(name) ?? errorStateReason(name, state.containers[name])),
-      ...(ofNode.has(name) ? {} : aboutUnprotected(state, name)),
-    });
+    // The owner's failover ends the error state if it succeeds.
+    if (ofNode.has(name) || !running.some(({ container, kind }) => container === name && kind === 'failover'))
+      addTo(reasons, name, {
+        ...(ofNode.get(name) ?? errorStateReason(name, state)),
+        ...(ofNode.has(name) ? {} : aboutUnprotected(state, name)),
+      });
   for (const decision of decisions)
     if (decision.kind === 'blocked' && !off.has(decision.container))
       addTo(
@@ -258,11 +260,16 @@ function nodeDownReasons(situation: Situation, decisions: readonly Decision[]): 
 /** The alert for a guest in the error state, which lasts until `ack`. */
 export function errorStateReason(
   guest: string,
-  record: GuestState | undefined,
+  { containers, ahead }: Pick<State, 'containers' | 'ahead'>,
 ): Pick<Alert, 'text' | 'next'> {
+  const record = containers[guest];
   const { reason: text = '' } = record?.error ?? {};
+  // After an `ack`, this obstacle would show only when a restart has failed.
+  const lacksTarget = ahead?.found.some(({ key, guests }) => key === 'target' && guests?.includes(guest));
+  const ofTarget = `if it must move, run \`proxwarden failover ${guest}\`, which names what the target nodes lack`;
   // Some failures have their advice only in their text.
-  const next = record?.error?.next ?? (commandsIn(text).length > 0 ? text : undefined);
+  const own = record?.error?.next ?? (commandsIn(text).length > 0 ? text : undefined);
+  const next = own ?? (lacksTarget === true ? ofTarget : undefined);
   const ack = `\`proxwarden ack ${guest}\``;
   // The step of the failed operation is more exact, and its failover skips the restart that follows an `ack`.
   if (next !== undefined && record?.down === true && record.verdict?.kind !== 'healthy')

@@ -100,8 +100,13 @@ function reasonForPromise(last: Sent, comparison: Comparison): Reason | null {
   }
   const { until = 0 } = last;
   if ((dueAt ?? 0) > Math.max(until + TOLERANCE_MS, now)) return 'postponed';
+  // The end of the recovery is awaited, but only briefly if the last message has named no time.
+  const endAt = Math.min(
+    (dueAt ?? 0) + TOLERANCE_MS,
+    until > last.at + HOLD_MS ? Infinity : until + SETTLE_MS,
+  );
   // The intervals double, so that a slow restore of many hours causes few messages.
-  const earliest = Math.max(until, (dueAt ?? 0) + TOLERANCE_MS, 2 * last.at - begunAt);
+  const earliest = Math.max(until, endAt, 2 * last.at - begunAt);
   return now >= earliest && !isOutOfSight ? 'overdue' : null;
 }
 

@@ -48,7 +48,7 @@ export function requiredActions(
             since: error.at,
             container,
             title: `${container} requires action`,
-            ...errorStateReason(container, containers[container]),
+            ...errorStateReason(container, { containers, ahead }),
             [INTERNAL]: claimsOf({ key: `container ${container}` }, 'present'),
           },
         ],
