@@ -45,17 +45,23 @@ export function nodesDown(situation: Situation, decisions: readonly Decision[]):
     const [first] = guests;
     if (first === undefined) return [];
     const { cluster, node } = first;
-    const requests = new Map(
-      guests.map(({ container }): [string, FailoverRequest] => [container, { container, mode: 'by-hand' }]),
-    );
+    const names = guests.map(({ container }) => container);
     const decideOn = (observation: Observation): Decision[] =>
-      decideBatch({ ...situation, observation, busy: new Map(), pendingCopies: [] }, requests);
+      decideByHand({ ...situation, observation }, names);
     const unconfirmed = decideOn(situation.observation);
     const isNeeded = unconfirmed.some(({ gates }) => gates.some(({ confirms }) => confirms === place));
     const confirmed =
       isNeeded && wouldAcceptConfirmation(situation, first) ? withConfirmation(situation, first) : null;
     return [{ cluster, node, requested: confirmed === null ? unconfirmed : decideOn(confirmed) }];
   });
+}
+
+/** What `failover` would decide for these guests. */
+export function decideByHand(situation: Situation, guests: readonly string[]): Decision[] {
+  const requests = new Map(
+    guests.map((container): [string, FailoverRequest] => [container, { container, mode: 'by-hand' }]),
+  );
+  return decideBatch({ ...situation, busy: new Map(), pendingCopies: [] }, requests);
 }
 
 /** `fence confirm` refuses while a fence reports power, and does not count alone after a possibly wrong plug. */

@@ -11,7 +11,7 @@ import { waysBack } from '../../../decide/guest/way-back.ts';
 import { FALLBACK_PART } from '../../../decide/health/dead-disk.ts';
 import { knownOffline } from '../../../decide/health/verdict.ts';
 import { isAwaitingPeer } from '../../../decide/mutual/silent-peer.ts';
-import { nodesDown } from '../../../decide/requests/node-down.ts';
+import { decideByHand, nodesDown } from '../../../decide/requests/node-down.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { Decision } from '../../../model/decision.ts';
 import { INTERNAL } from '../../../model/internal.ts';
@@ -20,7 +20,7 @@ import type { Operation } from '../../../model/operation.ts';
 import { countDoneSteps } from '../../../model/phase.ts';
 import { nextStep } from '../../../model/remedy.ts';
 import type { Situation } from '../../../model/situation.ts';
-import type { State } from '../../../model/state/state.ts';
+import type { GuestState, State } from '../../../model/state/state.ts';
 import { addTo } from '../../../util/lists.ts';
 import type { Kind } from '../facts/catalogue.ts';
 import { commandsIn, stepOf } from '../facts/items.ts';
@@ -115,7 +115,7 @@ function obstacles(
     // The owner's failover ends the error state if it succeeds.
     if (ofNode.has(name) || !running.some(({ container, kind }) => container === name && kind === 'failover'))
       addTo(reasons, name, {
-        ...(ofNode.get(name) ?? errorStateReason(name, state)),
+        ...(ofNode.get(name) ?? withLackOfSpace(situation, name)),
         ...(ofNode.has(name) ? {} : aboutUnprotected(state, name)),
       });
   for (const decision of decisions)
@@ -257,19 +257,25 @@ function nodeDownReasons(situation: Situation, decisions: readonly Decision[]): 
   );
 }
 
+/** After an `ack`, a lack of space would show only when a restart has failed. The owner's failover needs no `ack`. */
+function withLackOfSpace(situation: Situation, guest: string): AlertReason {
+  const record = situation.state.containers[guest];
+  const error = errorStateReason(guest, record);
+  if (record?.down !== true || record.verdict?.kind !== 'unhealthy') return error;
+  const [move] = decideByHand(situation, [guest]);
+  if (move?.action !== null || blockingGate(move.gates)?.[INTERNAL]?.lacksSpace === undefined) return error;
+  const lack = whyBlocked(move);
+  return { ...lack, text: `${error.text}; ${lack.text}` };
+}
+
 /** The alert for a guest in the error state, which lasts until `ack`. */
 export function errorStateReason(
   guest: string,
-  { containers, ahead }: Pick<State, 'containers' | 'ahead'>,
+  record: GuestState | undefined,
 ): Pick<Alert, 'text' | 'next'> {
-  const record = containers[guest];
   const { reason: text = '' } = record?.error ?? {};
-  // After an `ack`, this obstacle would show only when a restart has failed.
-  const lacksTarget = ahead?.found.some(({ key, guests }) => key === 'target' && guests?.includes(guest));
-  const ofTarget = `if it must move, run \`proxwarden failover ${guest}\`, which names what the target nodes lack`;
   // Some failures have their advice only in their text.
-  const own = record?.error?.next ?? (commandsIn(text).length > 0 ? text : undefined);
-  const next = own ?? (lacksTarget === true ? ofTarget : undefined);
+  const next = record?.error?.next ?? (commandsIn(text).length > 0 ? text : undefined);
   const ack = `\`proxwarden ack ${guest}\``;
   // The step of the failed operation is more exact, and its failover skips the restart that follows an `ack`.
   if (next !== undefined && record?.down === true && record.verdict?.kind !== 'healthy')

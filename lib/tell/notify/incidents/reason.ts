@@ -88,11 +88,13 @@ function reasonForStep(
 /** Without an operation, a guest that stays down gets a condition with a step (conditions/downtime-alerts.ts). */
 function reasonForPromise(last: Sent, comparison: Comparison): Reason | null {
   const { incident, standing, hasNodeReturned, now } = comparison;
-  const { operation, dueAt, answeredAt, isOutOfSight } = standing;
+  const { operation, dueAt, answeredAt, isOutOfSight, isRetrying } = standing;
   if (operation === undefined && dueAt === undefined) return null;
   const begunAt = operation?.createdAt ?? now;
   if (last.step !== undefined) {
     if (stillApplies(last, comparison)) return null;
+    // What has failed before may fail again within seconds.
+    if (isRetrying && now - begunAt < MINUTE_MS) return null;
     if (announcementOf(incident, last) !== undefined) return 'withdrawn';
     // The owner knows what their own command does, and the all-clear of a short recovery is soon enough.
     const from = answeredAt > last.at && !hasNodeReturned ? answeredAt + HOLD_MS : begunAt + SETTLE_MS;
@@ -106,7 +108,7 @@ function reasonForPromise(last: Sent, comparison: Comparison): Reason | null {
     until > last.at + HOLD_MS ? Infinity : until + SETTLE_MS,
   );
   // The intervals double, so that a slow restore of many hours causes few messages.
-  const earliest = Math.max(until, endAt, 2 * last.at - begunAt);
+  const earliest = Math.max(until, endAt, 2 * last.at - begunAt, answeredAt + HOLD_MS);
   return now >= earliest && !isOutOfSight ? 'overdue' : null;
 }
 

@@ -105,13 +105,23 @@ export interface Findings {
 /** Of two conditions, that of the node explains the other, and an obstacle explains a long outage. */
 const PRECEDENCE = ['sight', 'container', 'down'];
 
+/** A failed stand-alone node stays out of sight during the failover that its alert asks for. */
+function isBeingDone(notice: Notice, guest: string, { running }: Progress): boolean {
+  return (
+    needKeyOf(notice) === 'sight' &&
+    notice.about?.kind === 'unreachable' &&
+    running.some(({ container, action }) => container === guest && action?.sourceAlive === false)
+  );
+}
+
 /** Updates the incidents with a poll. One that finds the same again changes nothing, and so causes no write. */
 export function applyFindings(incidents: Incidents, findings: Findings, progress: Progress): void {
   const rankOf = (notice: Notice): number => PRECEDENCE.indexOf(kindOf(needKeyOf(notice) ?? '') ?? '');
   const found = groupBy(
     findings.asking
       .toSorted((a, b) => rankOf(a) - rankOf(b))
-      .flatMap((notice) => guestsOf(notice).map((guest) => ({ guest, notice }))),
+      .flatMap((notice) => guestsOf(notice).map((guest) => ({ guest, notice })))
+      .filter(({ guest, notice }) => !isBeingDone(notice, guest, progress)),
     ({ guest }) => guest,
   );
   for (const guest of new Set([...Object.keys(incidents), ...found.keys()])) {

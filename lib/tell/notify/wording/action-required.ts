@@ -48,7 +48,7 @@ export function requiredActions(
             since: error.at,
             container,
             title: `${container} requires action`,
-            ...errorStateReason(container, { containers, ahead }),
+            ...errorStateReason(container, containers[container]),
             [INTERNAL]: claimsOf({ key: `container ${container}` }, 'present'),
           },
         ],
@@ -142,12 +142,16 @@ export function openAlerts(
   quoted: ReadonlyMap<string, { readonly next?: string | undefined } | null> = new Map(),
 ): OpenAlert[] {
   const busy = new Set([...moving, ...quoted.keys()]);
+  const hasChanged = (name: string): boolean =>
+    moving.has(name) || (state.containers[name]?.lastFailoverAt ?? 0) > (state.ahead?.at ?? Infinity);
   const sent = Object.entries(state.needs)
     .filter(
       ([key, { toldAt, dormant, isUnknown, about, next, parts = [] }]) =>
         toldAt !== null &&
         dormant !== true &&
         (isUnknown !== true || kindOf(key) !== 'ahead') &&
+        // The daily check has seen these guests before their recovery.
+        !(kindOf(key) === 'ahead' && about?.guests?.every(hasChanged) === true) &&
         // Powering a node on would cancel its failovers.
         !(kindOf(key) === 'off' && busy.size > 0) &&
         // The guests of a stand-alone node have their own alerts.

@@ -13,7 +13,7 @@ test('an error state that was cleared since the last run no longer requires acti
     toldAt: 1,
     container: 'web',
     title: 'web needs you',
-    ...errorStateReason('web', { containers: { web: { ...emptyGuestState(), error: ERROR } }, ahead: null }),
+    ...errorStateReason('web', { ...emptyGuestState(), error: ERROR }),
   };
   state.needs['container web'] = need;
   state.containers['web'] = { ...emptyGuestState(), error: ERROR };
