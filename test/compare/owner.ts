@@ -197,8 +197,12 @@ export class Owner {
     );
     const guest = home.names.find((name) => line.split(' ').includes(name)) ?? 'web';
     const replies = [...isOff, [/run alone since/, 'no'], [/guest's name/, guest], [/./, 'yes']] as const;
-    // A command that ends within seconds must not cost the owner a minute.
-    const meanwhile = (): Promise<void> => timed.tick(timed.now === now ? now + 5_000 : Infinity);
+    const meanwhile = (): Promise<void> => {
+      // A failover may first wait for an automatic one, and is the owner's action until it ends.
+      if (line.startsWith('proxwarden failover')) timed.onChange('the owner acts');
+      // A command that ends within seconds must not cost the owner a minute.
+      return timed.tick(timed.now === now ? now + 5_000 : Infinity);
+    };
     if (!line.startsWith('proxwarden status')) timed.onChange('the owner acts');
     if (line.startsWith('proxwarden failover')) this.failoversAt.push(stage.labs.calls.length);
     const result = await atTerminal(stage, line.slice('proxwarden '.length), replies, meanwhile);

@@ -18,8 +18,8 @@ const Sent = z.object({
   next: z.string().optional(),
   /** Without a step: until when it holds (invariant 17). */
   until: z.number().optional(),
-  /** When a later message about something else has asked for a step. */
-  askedAt: z.number().optional(),
+  /** The last message about something else that has asked for a step, and the failed node of that step. */
+  other: z.object({ at: z.number(), node: z.string().optional() }).optional(),
   /** The ids of the steps since the owner last acted, oldest first. */
   given: z.array(z.string()),
 });

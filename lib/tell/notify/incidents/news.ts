@@ -148,6 +148,8 @@ export function recordMessage(
     for (const guest of guestsOf(notice))
       if (!isHealthy(state, guest) && (notice.step !== undefined || said.get(guest)?.step === undefined))
         said.set(guest, notice);
+  const asking = notices.find(({ next }) => next !== undefined);
+  const other = asking && { at: now, node: asking.step?.node };
   for (const guest of new Set([...Object.keys(incidents), ...said.keys()])) {
     const incident = (incidents[guest] ??= { sent: {} });
     const comparison = compare(incident, guest, target, progress);
@@ -160,8 +162,7 @@ export function recordMessage(
       !stillApplies(last, comparison) &&
       !notices.some(({ action }) => action !== undefined && action.place === last.step?.node);
     if (notice === undefined && !withdraws) {
-      if (last !== undefined && notices.some(({ next }) => next !== undefined))
-        incident.sent[target.name] = { ...last, askedAt: now };
+      if (last !== undefined && other !== undefined) incident.sent[target.name] = { ...last, other };
       continue;
     }
     const given = last === undefined || standing.answeredAt > last.at ? [] : last.given;
@@ -169,7 +170,7 @@ export function recordMessage(
     const id = idOf(step) ?? '';
     incident.sent[target.name] =
       step === undefined
-        ? { at: now, until: Math.max(now + HOLD_MS, about?.dueAt ?? 0), given }
+        ? { at: now, until: Math.max(now + HOLD_MS, about?.dueAt ?? 0), given, other }
         : {
             at: now,
             step,

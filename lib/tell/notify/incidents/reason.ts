@@ -66,11 +66,11 @@ function reasonForStep(
   { incident: { remindedAt = 0 }, standing: { answeredAt, isPaused, mayWait, operation }, now }: Comparison,
 ): Reason | 'soon' | null {
   const isWithin = (ms: number, since: number): boolean => mayWait && Math.abs(now - since) <= ms;
-  const { askedAt = last.step === undefined ? -Infinity : last.at } = last;
+  const askedAt = last.other?.at ?? (last.step === undefined ? -Infinity : last.at);
   const afterGap = (reason: Reason): Reason | 'soon' => (isWithin(STEP_GAP_MS, askedAt) ? 'soon' : reason);
-  if (last.step === undefined)
-    return step.node !== undefined || step.risksData === true ? 'step' : afterGap('step');
-  if (step.node !== undefined && step.node !== last.step.node) return 'node';
+  const isNewNode = step.node !== undefined && step.node !== (last.step?.node ?? last.other?.node);
+  if (last.step === undefined) return isNewNode || step.risksData === true ? 'step' : afterGap('step');
+  if (isNewNode) return 'node';
   if (remindedAt > last.at) return step.risksData === true ? 'reminder' : afterGap('reminder');
   if (step.risksData === true && !asksNothingNew(step, last.step)) return 'step';
   // The owner's own pause is no news.
@@ -101,6 +101,8 @@ function reasonForPromise(last: Sent, comparison: Comparison): Reason | null {
     return now >= from && !isOutOfSight ? 'withdrawn' : null;
   }
   const { until = 0 } = last;
+  // The answer to the owner's last action holds as long as any message.
+  if (now < answeredAt + HOLD_MS && answeredAt > last.at) return null;
   if ((dueAt ?? 0) > Math.max(until + TOLERANCE_MS, now)) return 'postponed';
   // The end of the recovery is awaited, but only briefly if the last message has named no time.
   const endAt = Math.min(
@@ -108,7 +110,7 @@ function reasonForPromise(last: Sent, comparison: Comparison): Reason | null {
     until > last.at + HOLD_MS ? Infinity : until + SETTLE_MS,
   );
   // The intervals double, so that a slow restore of many hours causes few messages.
-  const earliest = Math.max(until, endAt, 2 * last.at - begunAt, answeredAt + HOLD_MS);
+  const earliest = Math.max(until, endAt, 2 * last.at - begunAt);
   return now >= earliest && !isOutOfSight ? 'overdue' : null;
 }
 
