@@ -267,9 +267,7 @@ story('a leftover follows after the all-clear', { gigabytes: 10, room: 3 }, asyn
   await play.minutes(8);
   const end = received().findIndex(({ title }) => /is up/.test(title));
   const leftovers = received().flatMap(({ title, commands }, n) =>
-    title.startsWith('web requires action') && commands.some((line) => line.startsWith('pct destroy'))
-      ? n
-      : [],
+    title.startsWith('web requires action') && commands.some((line) => line.includes('pct destroy')) ? n : [],
   );
   assert.deepEqual(leftovers, [end + 1], titlesOf(received()).join('\n'));
 });

@@ -78,8 +78,9 @@ export function roleOf(notice: Notice): Role {
   const { topic, urgency, about, step } = notice;
   const { kind = '', state, since } = about ?? {};
   if (topic === 'down') return 'cause';
-  // The owner may be waiting for the result of their command. Its step is that of the incident, like any other.
-  if (notice.isAnswer === true && step === undefined) return 'own';
+  // The owner may be waiting for the result of their command. After a failure, the next poll may have a better step.
+  const hasFailed = step !== undefined && (kind !== 'cancelled' || about?.obstacle !== undefined);
+  if (notice.isAnswer === true && !hasFailed) return 'own';
   if (EVENTS.has(kind)) return 'event';
   if (ENDS.has(kind)) return 'end';
   // A node or a cluster that is out of sight is news beyond the guests that its alert names.

@@ -67,10 +67,12 @@ function sentElsewhere(
     if (need === undefined || at <= knownAt) return [];
     const claims = claimsOf({ key, parts, about: need.about }, 'present');
     const node = claims.find(({ condition }) => condition === 'node-down')?.subject ?? undefined;
-    if (key === 'sight')
-      return guestsOf({ ...need, claims }).includes(guest)
-        ? [{ at, step: need.step ?? { cause: key, parts: [key], node, hasCommand: true }, given: [] }]
-        : [];
+    if (key === 'sight') {
+      // The alert may have been about a failed node, and have another step by now.
+      const isSame = need.step !== undefined && need.step.node === node;
+      const step = isSame ? need.step : { cause: key, parts: [key], node, hasCommand: true };
+      return guestsOf({ ...need, claims }).includes(guest) ? [{ at, step, given: [] }] : [];
+    }
     return need.step !== undefined && at >= (firstFailureAt ?? Infinity)
       ? [{ at, step: need.step, given: [] }]
       : [];
