@@ -154,6 +154,19 @@ story(
   },
 );
 
+story(
+  'the copy of a failed move takes the space, but not the step of its error',
+  { gigabytes: 10, room: 1 },
+  async (play) => {
+    const received = play.listen();
+    await play.home.step('break web');
+    await play.minutes(30);
+    assert.equal(play.copies.length, 1);
+    assert.match((await play.run('failover web --dry-run')).output, /GiB free, but/);
+    assert.deepEqual(received().at(-1)?.commands, ['proxwarden check web', 'proxwarden ack web']);
+  },
+);
+
 story('starts that keep failing withdraw no step', {}, async (play) => {
   play.edit(['defaults', 'failover'], { autoRestart: true, verify: '5m', restoreStorage: 'local-lvm' });
   const received = play.listen();

@@ -261,11 +261,19 @@ function nodeDownReasons(situation: Situation, decisions: readonly Decision[]): 
 function withLackOfSpace(situation: Situation, guest: string): AlertReason {
   const record = situation.state.containers[guest];
   const error = errorStateReason(guest, record);
-  if (record?.down !== true || record.verdict?.kind !== 'unhealthy') return error;
+  // After a failed move, its own copy may take the space, and another move would fail alike.
+  if (record?.down !== true || record.verdict?.kind !== 'unhealthy' || stepOfError(record) !== undefined)
+    return error;
   const [move] = decideByHand(situation, [guest]);
   if (move?.action !== null || blockingGate(move.gates)?.[INTERNAL]?.lacksSpace === undefined) return error;
   const lack = whyBlocked(move);
   return { ...lack, text: `${error.text}; ${lack.text}` };
+}
+
+/** Some failures have their advice only in their text. */
+function stepOfError(record: GuestState | undefined): string | undefined {
+  const { reason = '', next } = record?.error ?? {};
+  return next ?? (commandsIn(reason).length > 0 ? reason : undefined);
 }
 
 /** The alert for a guest in the error state, which lasts until `ack`. */
@@ -274,8 +282,7 @@ export function errorStateReason(
   record: GuestState | undefined,
 ): Pick<Alert, 'text' | 'next'> {
   const { reason: text = '' } = record?.error ?? {};
-  // Some failures have their advice only in their text.
-  const next = record?.error?.next ?? (commandsIn(text).length > 0 ? text : undefined);
+  const next = stepOfError(record);
   const ack = `\`proxwarden ack ${guest}\``;
   // The step of the failed operation is more exact, and its failover skips the restart that follows an `ack`.
   if (next !== undefined && record?.down === true && record.verdict?.kind !== 'healthy')
