@@ -163,7 +163,7 @@ story(
     await play.minutes(30);
     assert.equal(play.copies.length, 1);
     assert.match((await play.run('failover web --dry-run')).output, /GiB free, but/);
-    assert.deepEqual(received().at(-1)?.commands, ['proxwarden check web', 'proxwarden ack web']);
+    assert.match(stepOf(received().at(-1) ?? assert.fail()), /`proxwarden check web`.*`proxwarden ack web`/);
   },
 );
 
