@@ -74,10 +74,19 @@ export async function planBootWatch(
   const records = known.containers;
   // Whatever its mode is now, and even without an entry, a guest that has left must not start a second time.
   const entries = [...Object.values(inventory.guests), ...storedGuests(inventory, known)];
-  const guests = [...new Map(entries.map((guest) => [guest.name, guest])).values()].filter((guest) => {
+  const candidates = [...new Map(entries.map((guest) => [guest.name, guest])).values()].filter((guest) =>
+    clustersOf(guest, records[guest.name]).includes(cluster),
+  );
+  // If the state is lost, only the other node knows what has moved there.
+  const unknown = candidates.filter(({ name }) => records[name]?.current == null);
+  const seen =
+    unknown.length === 0
+      ? null
+      : await observeGuestsFresh(context, unknown, { services: false, backups: false });
+  const guests = candidates.filter((guest) => {
     const record = records[guest.name];
-    const hasLeft = record?.current != null && record.current.epoch > 0 && record.current.cluster !== cluster;
-    return hasLeft && clustersOf(guest, record).includes(cluster);
+    const current = record?.current ?? (seen && copiesOf(guest, seen, record).current);
+    return current !== null && current.epoch > 0 && current.cluster !== cluster;
   });
   if (guests.length === 0) return null;
   // A node that already has power may have been running its guests for days.
