@@ -31,9 +31,9 @@ export function expectationsOf(
 ): Pick<Operation['data'], 'expected' | 'outlook'> {
   const own = times.guests.find((guest) => guest.container === container);
   if (own === undefined) return {};
-  const names = new Set(others.map((other) => other.container));
+  const needs = new Map(others.map((other) => [other.container, other.action?.takes?.needs]));
   const behind = times.guests.flatMap(({ container: name, upInMs }) =>
-    names.has(name) ? { container: name, upInMs } : [],
+    needs.has(name) ? { container: name, upInMs, needs: needs.get(name) } : [],
   );
   return {
     ...(own.isMeasured ? { expected: { ms: own.upInMs, answers: own.answers } } : {}),

@@ -13,6 +13,7 @@ import {
 } from '../../decide/backups/archive-space.ts';
 import { GROWTH_FACTOR, type NodeStorage } from '../../decide/backups/keepers.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
+import { awaitedBytes } from '../../decide/times/forecast.ts';
 import type { StorageStatus, StorageView } from '../../model/cluster/storage.ts';
 import type { TaskRecord } from '../../model/operation.ts';
 import type { UnsavedRecord } from '../../model/state/nightly.ts';
@@ -162,11 +163,14 @@ async function readSpace(
   const id = storages.find(
     ({ node, storage }) => node === place.node && thin.storages.includes(storage),
   )?.storage;
+  // Guests that are down get their space first.
+  const { operations, state } = context;
+  const awaited = awaitedBytes(operations.running(), state.read(), { node: place.node, storage: id ?? '' });
   const pool = {
     name: id ?? thin.name,
     isListed: id !== undefined,
     free: thin.total - thin.used,
-    floor: poolFloorOf(thin, writer),
+    floor: poolFloorOf(thin, writer) + (writer === 'backup' ? awaited : 0),
   };
   // The file system counts a write at once, and the pool only once it has left the page cache.
   return { free, floor: Math.max(floor, Math.floor(free - (pool.free - pool.floor))), pool, direct };

@@ -9,6 +9,7 @@ import { hasOnlyStatusCheck } from '../../model/inventory/status-only-check.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasCopy, hasRequestedStart, phaseOf } from '../../model/phase.ts';
 import type { State } from '../../model/state/state.ts';
+import { sum } from '../../util/lists.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { sortForRecovery } from '../placement/recovery-order.ts';
 import { formatRoughDuration, type DurationEstimator } from './estimates.ts';
@@ -133,6 +134,22 @@ export function expectedArrivals(
     }
   }
   return arrivals;
+}
+
+/** The bytes that the restores of the expected guests need on a node's storage, including those of queued guests. */
+export function awaitedBytes(
+  running: readonly Operation[],
+  state: Pick<State, 'containers' | 'lastSeenOnline'>,
+  { node, storage }: { readonly node: string; readonly storage: string },
+): number {
+  const needs = new Map([
+    ...running
+      .flatMap(({ data }) => data.outlook?.behind ?? [])
+      .map((each) => [each.container, each.needs] as const),
+    ...running.map((op) => [op.container, hasCopy(op) ? undefined : op.action?.takes?.needs] as const),
+  ]);
+  const awaited = [...expectedArrivals(running, state).keys()].map((name) => needs.get(name)?.[storage]);
+  return sum(awaited.map((need) => (need?.node === node ? need.bytes : 0)));
 }
 
 /** Whether the guest belongs to a long recovery, whose start was announced. */

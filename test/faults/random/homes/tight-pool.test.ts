@@ -1,0 +1,50 @@
+/** The backups of the first copies share a thin pool with the restores that follow them. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Home } from './home.ts';
+import type { Guest, Layout } from './layout.ts';
+
+const POOL = 1710;
+const guest = (vmid: number, used: number): Guest => ({
+  vmid,
+  name: `ct${vmid}`,
+  kind: 'ct',
+  node: 'pve1',
+  disk: used + 10,
+  used,
+  memory: 1,
+});
+const LAYOUT: Layout = {
+  nodes: ['pve1', 'pve2'].map((name) => ({ name, gb: 2000, system: 93.9, pool: POOL, memory: 32 })),
+  isZfs: false,
+  guests: [guest(101, 80), guest(102, 10), guest(103, 10), guest(104, 10)],
+  backupsOn: 'local',
+  jobKeeps: null,
+  givesUpJob: false,
+  added: guest(105, 1),
+  grown: guest(104, 10),
+  failing: 'pve1',
+};
+
+for (const [free, hasBackup] of [
+  [120, false],
+  [300, true],
+] as const)
+  test(`with ${free} GiB free, all guests recover, and the first copy has ${hasBackup ? 'a' : 'no'} backup`, async (t) => {
+    const home = await Home.build(t, LAYOUT);
+    await home.init();
+    await home.night();
+    home.fillPool('pve2', 1 - free / POOL);
+    await home.steps('kill pve1');
+    for (let minute = 0; minute < 4; minute += 1) await home.poll();
+    await home.type('failover --node pve1');
+    assert.deepEqual(
+      LAYOUT.guests.map(({ name }) => home.running(name)?.node),
+      ['pve2', 'pve2', 'pve2', 'pve2'],
+    );
+    assert.equal(
+      home.archivesOf('ct102').some(({ vmid }) => vmid !== 102),
+      hasBackup,
+    );
+  });
