@@ -26,8 +26,9 @@ export interface FailoverCost {
 export function failoverCost(op: Operation): FailoverCost {
   const { kind, status, data } = op;
   const { detectedAt, downSince, verifiedAt, answeredAt, uncountedMs } = data;
-  if (kind !== 'failover' || status !== 'done' || detectedAt === null)
-    return { outageMs: null, lostMs: null };
+  if (kind !== 'failover' || status !== 'done') return { outageMs: null, lostMs: null };
+  // An operator may restore an earlier backup before any poll has seen a failure.
+  if (detectedAt === null) return { outageMs: null, lostMs: restoresOwnBackup(data) ? null : lostTimeMs(op) };
   return {
     outageMs: verifiedAt === null ? null : (answeredAt ?? verifiedAt) - (downSince ?? detectedAt),
     ...(uncountedMs === undefined ? {} : { uncountedMs }),

@@ -330,3 +330,17 @@ story('a program gets each event of an outage', {}, async (play) => {
     ],
   );
 });
+
+story(
+  'a failover that is confirmed before any poll has seen the outage states its loss',
+  { setup: 'init' },
+  async (play) => {
+    const received = play.listen();
+    await play.home.step('kill pve1');
+    await play.minutes(0.3);
+    await play.run('failover --node pve1');
+    await play.minutes(5);
+    assert.deepEqual(titlesOf(received()), ['web is up again, on pve2']);
+    assert.match(received()[0]?.text ?? '', /The changes since yesterday 21:00 \(15 h \d min\) are missing/);
+  },
+);
