@@ -342,3 +342,14 @@ test('the daily limit also applies to the guests of a fenced node', () => {
   const w = tenOf(dueWorld()).record('dns', { autoFailovers: [NOW - 2 * HOUR, NOW - HOUR] });
   assert.deepEqual(failedGates(w.decides()), ['flapping']);
 });
+
+test('the step that keeps a used, unfinished copy first shuts down the running original', () => {
+  const { gates } = dueWorld()
+    .copy({ phase: 'restored' }, 'running', false)
+    .changeDetail('pve1', 101, { status: 'running' })
+    .decides('dns');
+  assert.match(
+    gates.find(({ gate }) => gate === 'pending')?.flip ?? '',
+    /`pct shutdown 101` on pve1, then `proxwarden adopt dns /,
+  );
+});

@@ -4,9 +4,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Operation } from '../../../lib/model/operation.ts';
 import { idOf, type OwnerStep } from '../../../lib/model/owner-step.ts';
+import { emptyGuestState, emptyState } from '../../../lib/model/state/empty-state.ts';
 import type { Kind } from '../../../lib/tell/notify/facts/catalogue.ts';
 import { stepOf } from '../../../lib/tell/notify/facts/items.ts';
 import { createNotice, type Notice } from '../../../lib/tell/notify/facts/notices.ts';
+import { applyNotice, type Incidents } from '../../../lib/tell/notify/incidents/incident.ts';
 import { reasonToSend } from '../../../lib/tell/notify/incidents/reason.ts';
 import type { Standing } from '../../../lib/tell/notify/incidents/standing.ts';
 import { MINUTE_MS } from '../../../lib/util/units.ts';
@@ -181,4 +183,14 @@ test('the identity of a step includes its nodes, but not its words or figures', 
     id('`proxwarden failover web --accept-data-loss 5h`'),
     id('`proxwarden failover web --accept-data-loss 6h`'),
   );
+});
+
+test('the reminder of a leftover does not pass for a step that another outbox has delivered', () => {
+  const state = emptyState();
+  state.containers['web'] = { ...emptyGuestState(), down: true };
+  const incidents: Incidents = { web: { sent: {} } };
+  applyNotice(incidents, notice('down', 1, { key: `container web ${ago(1)}` }), state);
+  assert.equal(incidents['web']?.alertedAt, ago(1));
+  applyNotice(incidents, notice('down', 0, { key: `space web ${NOW}` }), state);
+  assert.equal(incidents['web']?.alertedAt, ago(1));
 });
