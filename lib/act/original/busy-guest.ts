@@ -10,6 +10,7 @@ import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { updateLimitMs } from '../../model/inventory/update-limit.ts';
 import { FailedError } from '../../util/errors.ts';
 import { formatDuration } from '../../util/units.ts';
+import { CancelledError } from '../operation/outcome.ts';
 import { recheck } from '../operation/recheck.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 
@@ -62,10 +63,9 @@ function isBusyContainer({ guest, op, state, runtime }: OperationContext, { type
   return busyGraceLeftMs(guest, state.read().containers[guest.name] ?? {}, runtime.clock.now()) > 0;
 }
 
-/** Throws FailedError if the guest passes its checks again. */
+/** Throws if the guest passes its checks again: CancelledError if that makes the operation needless, else FailedError. */
 export async function assertStillFailing(context: OperationContext, detail: GuestDetail): Promise<void> {
-  if (probesPass(context.guest, await recheck(context)))
-    throw new FailedError(
-      `${guestLabel(detail)} on ${detail.node} passes its checks again, so it was not powered off`,
-    );
+  if (!probesPass(context.guest, await recheck(context))) return;
+  const text = `${guestLabel(detail)} on ${detail.node} passes its checks again, so it was not powered off`;
+  throw context.op.action?.mode === 'automatic' ? new CancelledError(text) : new FailedError(text);
 }

@@ -194,3 +194,11 @@ test('the reminder of a leftover does not pass for a step that another outbox ha
   applyNotice(incidents, notice('down', 0, { key: `space web ${NOW}` }), state);
   assert.equal(incidents['web']?.alertedAt, ago(1));
 });
+
+test('the all-clear replaces the end of an automatic attempt, but not the answer to a command', () => {
+  const state = emptyState();
+  state.containers['web'] = { ...emptyGuestState(), down: true, verdict: { kind: 'healthy', reason: '' } };
+  const roleOf = (more: Partial<Notice>, incidents: Incidents = { web: { sent: {} } }) =>
+    applyNotice(incidents, notice('failed', 0, { topic: 'failover', step: MOVE, ...more }), state);
+  assert.deepEqual([roleOf({}), roleOf({ isAnswer: true }), roleOf({}, {})], ['event', 'own', 'own']);
+});

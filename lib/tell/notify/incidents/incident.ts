@@ -147,7 +147,9 @@ export function applyNotice(incidents: Incidents, notice: Notice, state: State):
     if (role === 'aside' && notice.urgency === 'urgent')
       return getOwn(incidents, guest)?.asking !== undefined;
     if (role === 'aside') return Object.hasOwn(incidents, guest) || (down && !isHealthy(state, guest));
-    if (isHealthy(state, guest)) return false;
+    // The all-clear is about to follow, and outdates the end of an automatic attempt.
+    if (isHealthy(state, guest))
+      return role === 'event' && notice.isAnswer !== true && Object.hasOwn(incidents, guest);
     if (role !== 'event') return step !== undefined;
     // The journals of an interrupted run may report an earlier outage.
     return at >= (lastHealthyAt ?? 0) && (down || Object.hasOwn(incidents, guest));
