@@ -81,6 +81,7 @@ export async function completeFailover(
     if (record === undefined) return;
     record.owedBackup = { cluster: copy.cluster, vmid: copy.vmid, has: 'none' };
     delete record.unfinished;
+    if (record.error?.whileAlive === true && record.error.operation === failover.id) record.error = null;
     // Otherwise, after a start by hand, the next start in place would complete the failover again.
     if (isStartRepeated(record, copy)) record.undone = null;
   });
