@@ -344,3 +344,64 @@ story(
     assert.match(received()[0]?.text ?? '', /The changes since yesterday 21:00 \(15 h \d min\) are missing/);
   },
 );
+
+story(
+  'the return of a pair’s node ends the warning about it',
+  { setup: 'mutual', gigabytes: 50 },
+  async (play) => {
+    const received = play.listen();
+    await play.home.step('kill pve1');
+    await play.minutes(5);
+    await play.run('failover --node pve1');
+    await play.minutes(90);
+    assert.match(stepOf(received().at(-1) ?? assert.fail()), /Bring pve1 back online/);
+    const afterwards = play.listen();
+    await play.home.step('revive pve1');
+    await play.minutes(60);
+    assert.deepEqual(titlesOf(afterwards()), ['pve1 is back online']);
+  },
+);
+
+story(
+  'a pair’s lack of space is not blamed on its confirmation',
+  { setup: 'mutual', gigabytes: 40, room: 1 },
+  async (play) => {
+    const received = play.listen();
+    await play.firstMove();
+    await play.minutes(90);
+    const { text } = received().at(-1) ?? assert.fail();
+    assert.match(text, /^→ Free /);
+    assert.doesNotMatch(text, /no proof/);
+  },
+);
+
+story(
+  'the all-clear of a copy that serves late ends its error state',
+  { setup: 'init', nodes: 3 },
+  async (play) => {
+    await play.home.step('break web', 'kill pve1');
+    await play.minutes(5);
+    await play.run('failover --node pve1');
+    await play.minutes(20);
+    assert.ok(play.record?.error != null);
+    const received = play.listen();
+    await play.home.step('fix web');
+    await play.minutes(10);
+    assert.match(received()[0]?.title ?? '', /^web is up again, on pve3/);
+    assert.deepEqual(received().flatMap(stepOf).filter(Boolean), []);
+  },
+);
+
+story(
+  'a move whose guest recovers during the shutdown asks for nothing',
+  { setup: 'init', stopSeconds: 420 },
+  async (play) => {
+    await play.home.step('break web');
+    await play.minutes(30, () => play.stage.finish().includes('failover started'));
+    const received = play.listen();
+    await play.home.step('fix web', 'cron 2');
+    await play.minutes(5);
+    assert.match((await play.run('history web')).output, /failover +cancelled/);
+    assert.deepEqual(received().flatMap(stepOf).filter(Boolean), []);
+  },
+);
