@@ -28,7 +28,8 @@ export function failoverCost(op: Operation): FailoverCost {
   const { detectedAt, downSince, verifiedAt, answeredAt, uncountedMs } = data;
   if (kind !== 'failover' || status !== 'done') return { outageMs: null, lostMs: null };
   // An operator may restore an earlier backup before any poll has seen a failure.
-  if (detectedAt === null) return { outageMs: null, lostMs: restoresOwnBackup(data) ? null : lostTimeMs(op) };
+  const isEarlier = op.action?.volid != null;
+  if (detectedAt === null) return { outageMs: null, lostMs: isEarlier ? lostTimeMs(op) : null };
   return {
     outageMs: verifiedAt === null ? null : (answeredAt ?? verifiedAt) - (downSince ?? detectedAt),
     ...(uncountedMs === undefined ? {} : { uncountedMs }),

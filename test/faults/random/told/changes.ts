@@ -52,7 +52,7 @@ const INVENTORY: Readonly<Record<string, Fault>> = {
   'wrong-check': mistake('entry web', '//10.0.0.101/', '//10.0.0.101:81/'),
   'wrong-target': replaced(WEB_TARGETS, '    nodes: [pve1, pve2, attic] ', { trouble: 'targets' }),
   'one-target': replaced(WEB_TARGETS, '    nodes: [pve1] ', { risk: 'targets' }),
-  'no-fences': replaced(/^nodes:|^ {2}pve\d: .*/gm, '', { trouble: 'fences', only: 'three' }),
+  'no-fences': replaced(/^nodes:|^ {2}pve\d: .*/gm, '', { risk: 'fences', only: 'three' }),
   'one-endpoint': replaced(/^ +- https:..10.0.0.1[23]/gm, '', { risk: 'endpoints' }),
   'wrong-canary': mistake('gateway', 'ping:10.0.0.1 ', 'ping:10.0.0.77 '),
   'wrong-storage': mistake('backup-storage', 'storage: nas ', 'storage: nass '),
