@@ -163,17 +163,18 @@ async function readSpace(
   const id = storages.find(
     ({ node, storage }) => node === place.node && thin.storages.includes(storage),
   )?.storage;
-  // Guests that are down get their space first.
-  const { operations, state } = context;
-  const awaited = awaitedBytes(operations.running(), state.read(), { node: place.node, storage: id ?? '' });
   const pool = {
     name: id ?? thin.name,
     isListed: id !== undefined,
     free: thin.total - thin.used,
-    floor: poolFloorOf(thin, writer) + (writer === 'backup' ? awaited : 0),
+    floor: poolFloorOf(thin, writer),
   };
+  // Guests that are down get their space first. The pool's own floor stays, since their restores lower its free space.
+  const running = writer === 'backup' ? context.operations.running() : [];
+  const awaited = awaitedBytes(running, context.state.read(), { node: place.node, storage: pool.name });
+  const spare = pool.free - pool.floor - awaited;
   // The file system counts a write at once, and the pool only once it has left the page cache.
-  return { free, floor: Math.max(floor, Math.floor(free - (pool.free - pool.floor))), pool, direct };
+  return { free, floor: Math.max(floor, Math.floor(free - spare)), pool, direct };
 }
 
 /** The storage or its pool, whichever has less to spare. */

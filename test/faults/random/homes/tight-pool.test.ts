@@ -27,22 +27,19 @@ const LAYOUT: Layout = {
   failing: 'pve1',
 };
 
-for (const [free, hasBackup] of [
-  [120, false],
-  [300, true],
+for (const [free, guests, hasBackup] of [
+  [120, LAYOUT.guests, false],
+  [170, [guest(101, 100), guest(102, 30)], true],
 ] as const)
   test(`with ${free} GiB free, all guests recover, and the first copy has ${hasBackup ? 'a' : 'no'} backup`, async (t) => {
-    const home = await Home.build(t, LAYOUT);
+    const home = await Home.build(t, { ...LAYOUT, guests });
     await home.init();
     await home.night();
     home.fillPool('pve2', 1 - free / POOL);
     await home.steps('kill pve1');
     for (let minute = 0; minute < 4; minute += 1) await home.poll();
     await home.type('failover --node pve1');
-    assert.deepEqual(
-      LAYOUT.guests.map(({ name }) => home.running(name)?.node),
-      ['pve2', 'pve2', 'pve2', 'pve2'],
-    );
+    for (const { name } of guests) assert.equal(home.running(name)?.node, 'pve2', name);
     assert.equal(
       home.archivesOf('ct102').some(({ vmid }) => vmid !== 102),
       hasBackup,
