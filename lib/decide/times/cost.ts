@@ -28,7 +28,7 @@ export function failoverCost(op: Operation): FailoverCost {
   const { detectedAt, downSince, verifiedAt, answeredAt, uncountedMs } = data;
   if (kind !== 'failover' || status !== 'done') return { outageMs: null, lostMs: null };
   // An operator may restore an earlier backup before any poll has seen a failure.
-  const isEarlier = op.action?.volid != null;
+  const isEarlier = data.volid !== null && !restoresOwnBackup(data);
   if (detectedAt === null) return { outageMs: null, lostMs: isEarlier ? lostTimeMs(op) : null };
   return {
     outageMs: verifiedAt === null ? null : (answeredAt ?? verifiedAt) - (downSince ?? detectedAt),
