@@ -59,7 +59,7 @@ interface ExposedCopy {
 
 /**
  * Call it before the node gets power. Null: the node is in no pair, or no guest has left it.
- * Throws BlockedError if the node would start its guests too soon.
+ * Throws BlockedError if the node would start its guests too soon, or nothing shows whether they have left.
  */
 export async function planBootWatch(
   context: ActContext,
@@ -83,6 +83,16 @@ export async function planBootWatch(
     unknown.length === 0
       ? null
       : await observeGuestsFresh(context, unknown, { services: false, backups: false });
+  const unseen = unknown
+    .flatMap((guest) => clustersOf(guest, records[guest.name]))
+    .find((other) => other !== cluster && seen?.clusters[other]?.quorate !== true);
+  if (unseen !== undefined && !keepPower)
+    throw new BlockedError(
+      `refusing to power on ${place.node}: the state has no record of its guests, and ${unseen} does not respond, so they may have been failed over to it`,
+      {
+        hint: `repeat this command when ${unseen} responds; if it has no copies of them, run \`proxwarden fence on ${place.node} --yes ${place.node} --keep-power\``,
+      },
+    );
   const guests = candidates.filter((guest) => {
     const record = records[guest.name];
     const current = record?.current ?? (seen && copiesOf(guest, seen, record).current);
