@@ -102,9 +102,11 @@ export function forecast(
 
 /** The time that the operation's backups and restores have taken so far. */
 function copyingMs({ steps }: Operation, now: number): number {
-  return steps
-    .flatMap(({ task }) => (isTask(task, 'dump') || isTask(task, 'restore') ? [task] : []))
-    .reduce((sum, { requestedAt, endedAt = now }) => sum + Math.max(endedAt - requestedAt, 0), 0);
+  return sum(
+    steps
+      .flatMap(({ task }) => (isTask(task, 'dump') || isTask(task, 'restore') ? [task] : []))
+      .map(({ requestedAt, endedAt = now }) => Math.max(endedAt - requestedAt, 0)),
+  );
 }
 
 /**
