@@ -88,9 +88,9 @@ export async function planBootWatch(
     .find((other) => other !== cluster && seen?.clusters[other]?.quorate !== true);
   if (unseen !== undefined && !keepPower)
     throw new BlockedError(
-      `refusing to power on ${place.node}: the state has no record of its guests, and ${unseen} does not respond, so they may have been failed over to it`,
+      `refusing to power on ${place.node}: the state has no record of ${listed(unknown.map(({ name }) => name))}, and ${unseen} does not respond, so a failover to it cannot be ruled out`,
       {
-        hint: `repeat this command when ${unseen} responds; if it has no copies of them, run \`proxwarden fence on ${place.node} --yes ${place.node} --keep-power\``,
+        hint: `repeat this command when ${unseen} responds; otherwise, for ${place.node}, ${offlineRepairHint(place, null)}`,
       },
     );
   const guests = candidates.filter((guest) => {
