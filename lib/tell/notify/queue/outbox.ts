@@ -27,6 +27,8 @@ const CLAIM_MS = 60_000;
 const RETRY_DELAYS_MS = [60_000, 120_000, 300_000];
 /** Undelivered messages expire after this time. */
 const EXPIRY_MS = 3 * DAY_MS;
+/** Without its all-clear, a delivered alert would stand for good. */
+const ALL_CLEAR_EXPIRY_MS = 30 * DAY_MS;
 
 export interface OutboxStore {
   readonly dir: string;
@@ -174,7 +176,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
           Object.assign(entry, progress, mailedAt && { mailedAt: { ...entry.mailedAt, ...mailedAt } });
           entry.notBefore = now + (RETRY_DELAYS_MS[entry.attempts] ?? RETRY_DELAYS_MS.at(-1) ?? 0);
           entry.attempts += 1;
-          if (now - entry.notice.at < EXPIRY_MS) return true;
+          if (now - entry.notice.at < expiryOf(entry.notice)) return true;
           lost.push(entry);
           return false;
         });
@@ -206,6 +208,10 @@ function isDue(
   if (notBefore <= now || notBefore > now + (RETRY_DELAYS_MS.at(-1) ?? 0)) return true;
   const isUnclaimed = notBefore > now + CLAIM_MS + MAX_CLOCK_SKEW_MS;
   return isUnclaimed && mailedAt === undefined && host !== undefined && !triedOn.includes(host);
+}
+
+function expiryOf({ claims = [] }: Notice): number {
+  return claims.some(({ state }) => state === 'resolved') ? ALL_CLEAR_EXPIRY_MS : EXPIRY_MS;
 }
 
 function quotesStep({ urgency, next, about }: Notice): boolean {

@@ -161,6 +161,20 @@ test('a full outbox drops the least urgent notifications first, and all expire a
   assert.ok(run.failures().includes('gave up notifying phone of "down 149"'));
 });
 
+test('an all-clear waits for a month, because its alert may be the last message on the phone', async (t) => {
+  const b = bench(t);
+  b.broken.add('phone');
+  const run = b.notifier([PHONE]);
+  const claims = [{ condition: 'guest-down', subject: 'web', state: 'resolved' }] as const;
+  run.add([about('db is down'), about('web is up', { urgency: 'info', claims: [...claims] })]);
+  const waitingAfter = async (days: number): Promise<string[]> => {
+    b.wait(days * 24 * 60 * MINUTE);
+    await run.flush();
+    return b.outbox.waiting().map(({ notice }) => notice.title);
+  };
+  assert.deepEqual([await waitingAfter(29), await waitingAfter(2)], [['web is up'], []]);
+});
+
 test('drops the notifications of targets that were removed from the inventory', async (t) => {
   const b = bench(t);
   b.notifier().add([about('web is down')]);
