@@ -17,6 +17,7 @@ import { deleteSupersededCopies, observeForCleanup, planCleanup } from './cleanu
 import { recordDueHandovers } from './record-handovers.ts';
 
 const REMINDER_INTERVAL_MS = 30 * DAY_MS;
+const KEPT = 'old copies are kept until you delete them: ';
 
 /**
  * Checks one guest per run, and each at most once a day, because cleanup is never urgent. `held`: whether a guest is
@@ -101,7 +102,7 @@ async function remindOfOldCopies(
     return `${copyName(old)}${bytes === null ? '' : ` (${formatSize(bytes)})`}: ${stays ?? ''}`;
   });
   const next = `Run \`proxwarden cleanup ${name} --dry-run\`, which shows how to delete them`;
-  const text = `old copies are kept until you delete them: ${copies.join('; ')}. ${next}`;
+  const text = `${KEPT}${copies.join('; ')}. ${next}`;
   const title = `${name}: old copies need manual cleanup`;
   reporter.report({
     kind: 'note',
@@ -109,6 +110,6 @@ async function remindOfOldCopies(
     container: name,
     title,
     text,
-    [INTERNAL]: { about: { kind: 'old-copies' }, next },
+    [INTERNAL]: { about: { kind: 'old-copies', omitted: [KEPT] }, next },
   });
 }

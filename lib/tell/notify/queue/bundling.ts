@@ -68,6 +68,8 @@ export function isEventOpen({ joins, at, container, about }: Notice, progress: P
     case 'return':
       return (
         ageMs < returnStagesMs(state, container) ||
+        // Another host may be handling the next old copy on that node.
+        progress.running.some(({ kind }) => kind === 'reconcile') ||
         onNode.some(([name, record]) => hasNodeAgain(state, record, at) && isRecovering(state, name, record))
       );
   }

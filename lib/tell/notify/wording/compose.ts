@@ -164,9 +164,25 @@ function detailsOf({ notices, first, about }: Section, title: string): string[] 
   });
   const areNamed = all.every(({ container, text }) => text !== '' && title.includes(container ?? ''));
   const isShared = all.every(({ text }) => text === all[0]?.text);
-  const reasons = reasonsOf({ all, subject: areNamed || isShared ? title : null });
+  const { own, last } = isShared ? { own: all, last: [] } : splitOffLastClause(all);
+  const reasons = [...reasonsOf({ all: own, subject: areNamed || isShared ? title : null }), ...last];
   const quote = about !== undefined && quotesTitle(about) ? withoutOmitted(first.title, first) : '';
   return quote === '' ? reasons : [[quote, ...reasons.slice(0, 1)].join(': '), ...reasons.slice(1)];
+}
+
+/** A clause of four words or more, with the name of the fence driver that has reported it. */
+const LAST_CLAUSE = /(?:; [\w-]+)?[;:] ((?:[^\s;:]+ ){3,}[^\s;:]+)$/;
+
+/** The clause with which the different reasons of all guests end gets a line of its own. */
+function splitOffLastClause<T extends { readonly text: string }>(
+  all: readonly T[],
+): { own: readonly T[]; last: string[] } {
+  const [clause, ...others] = new Set(all.map(({ text }) => LAST_CLAUSE.exec(text)?.[1]));
+  if (clause === undefined || others.length > 0) return { own: all, last: [] };
+  return {
+    own: all.map((each) => ({ ...each, text: each.text.replace(LAST_CLAUSE, '') })),
+    last: [`For each: ${clause}`],
+  };
 }
 
 function withoutOmitted(text: string, { about }: Notice): string {
