@@ -19,6 +19,7 @@ import type { TaskRecord } from '../../model/operation.ts';
 import type { UnsavedRecord } from '../../model/state/nightly.ts';
 import { readDiskArchives, type DiskArchives } from '../../observe/backups/disk-archives.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
+import { formatSize } from '../../util/units.ts';
 import type { GuestContext } from './current-copy.ts';
 import { readThinPool, tryMeasuring } from './node-storage.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
@@ -174,7 +175,7 @@ async function readSpace(
   const awaited = awaitedBytes(running, context.state.read(), { node: place.node, storage: pool.name });
   const spare = pool.free - pool.floor - awaited;
   // The file system counts a write at once, and the pool only once it has left the page cache.
-  return { free, floor: Math.max(floor, Math.floor(free - spare)), pool, direct };
+  return { free, floor: Math.max(floor, Math.floor(free - spare)), pool: { ...pool, awaited }, direct };
 }
 
 /** The storage or its pool, whichever has less to spare. */
@@ -182,9 +183,12 @@ function tightest(
   place: NodeStorage,
   { free, floor, pool }: Space,
 ): { free: number; floor: number; where: NodeStorage; pool?: string } {
-  if (pool === undefined || pool.free - pool.floor > free - floor) return { free, floor, where: place };
-  const where = { node: place.node, storage: `${pool.name} (the thin pool of ${place.storage})` };
-  return { free: pool.free, floor: pool.floor, where, pool: pool.name };
+  const awaited = pool?.awaited ?? 0;
+  if (pool === undefined || pool.free - pool.floor - awaited > free - floor)
+    return { free, floor, where: place };
+  const needed = awaited === 0 ? '' : `, in which queued restores need ${formatSize(awaited)}`;
+  const where = { node: place.node, storage: `${pool.name} (the thin pool of ${place.storage}${needed})` };
+  return { free: pool.free, floor: pool.floor + awaited, where, pool: pool.name };
 }
 
 async function statusOf(

@@ -38,10 +38,14 @@ for (const [free, guests, hasBackup] of [
     home.fillPool('pve2', 1 - free / POOL);
     await home.steps('kill pve1');
     for (let minute = 0; minute < 4; minute += 1) await home.poll();
-    await home.type('failover --node pve1');
+    const { text } = await home.type('failover --node pve1');
     for (const { name } of guests) assert.equal(home.running(name)?.node, 'pve2', name);
     assert.equal(
       home.archivesOf('ct102').some(({ vmid }) => vmid !== 102),
       hasBackup,
+    );
+    assert.equal(
+      /thin pool of \S+, in which queued restores need/.test(text.replaceAll(/\s+/g, ' ')),
+      !hasBackup,
     );
   });
