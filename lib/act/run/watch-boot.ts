@@ -86,23 +86,29 @@ export async function planBootWatch(
   const unseen = unknown
     .flatMap((guest) => clustersOf(guest, records[guest.name]))
     .find((other) => other !== cluster && seen?.clusters[other]?.quorate !== true);
-  if (unseen !== undefined && !keepPower)
-    throw new BlockedError(
-      `refusing to power on ${place.node}: the state has no record of ${listed(unknown.map(({ name }) => name))}, and ${unseen} does not respond, so a failover to it cannot be ruled out`,
-      {
-        hint: `repeat this command when ${unseen} responds; otherwise, for ${place.node}, ${offlineRepairHint(place, null)}`,
-      },
-    );
   const guests = candidates.filter((guest) => {
     const record = records[guest.name];
     const current = record?.current ?? (seen && copiesOf(guest, seen, record).current);
     return current !== null && current.epoch > 0 && current.cluster !== cluster;
   });
-  if (guests.length === 0) return null;
+  if (guests.length === 0 && unseen === undefined) return null;
   // A node that already has power may have been running its guests for days.
   const readings = (await fenceRows(context, [place])).flatMap((row) => (row.switches ? [row.power] : []));
   const wasOff = readings.includes('off') && !readings.includes('on');
+  const hasPower = readings.includes('on') && !readings.includes('off');
   const mayCut = wasOff && !keepPower;
+  if (unseen !== undefined && !hasPower) {
+    const doubt = `the state has no record of ${listed(unknown.map(({ name }) => name))}, and ${unseen} does not respond, so a failover to it cannot be ruled out`;
+    if (!keepPower)
+      throw new BlockedError(`refusing to power on ${place.node}: ${doubt}`, {
+        hint: `repeat this command when ${unseen} responds; otherwise, for ${place.node}, ${offlineRepairHint(place, null)}`,
+      });
+    note(
+      context,
+      `${doubt}; originals may start beside their copies, so before ${place.node} is on the network, ${consoleSteps(place, null)}`,
+    );
+  }
+  if (guests.length === 0) return null;
   const delay = state.read().pairChecks?.[nodeKey({ cluster, node: place.node })]?.onbootDelay;
   if (mayCut && delay !== undefined && delay < ONBOOT_DELAY_SECONDS)
     throw new BlockedError(
