@@ -6,7 +6,7 @@ import { mayOnlyRestart } from '../../model/inventory/consent.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { advice } from '../../model/remedy.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
-import { failedNodeOf, limitGate, nodeNeedingFence } from '../brakes/limits.ts';
+import { ackAdvice, failedNodeOf, limitGate, nodeNeedingFence } from '../brakes/limits.ts';
 import { viewsOf } from '../copies/clusters-and-vmids.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, waitGate, pass, withRemedy } from '../gate.ts';
@@ -42,7 +42,7 @@ export function automaticGates(input: GuestCase): Gate[] {
         : fail(
             'error',
             `in the error state since ${record.error.operation}: ${record.error.reason}`,
-            `fix the cause, then run \`proxwarden ack ${name}\``,
+            ackAdvice(name),
           ),
   ];
   const since = record.lastFailoverAt === null ? null : now - record.lastFailoverAt;

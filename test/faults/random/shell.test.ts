@@ -11,7 +11,7 @@ import { DrawnFaults } from '../../support/harness/armed.ts';
 import { RUNS, SEED } from '../../support/switches.ts';
 import { atShell, type Interruption, type Operator } from './shell/operator.ts';
 
-const SAMPLE = [2, 4, 5, 6, 8, 9, 106, 130, 858666191];
+const SAMPLE = [2, 4, 5, 6, 8, 9, 106, 130, 858666191, 317118706];
 
 const IS_OFF = 'web is off when pve1 fails';
 
