@@ -227,8 +227,10 @@ async function play(story: Story, stage: Stage, step: (text: string) => Promise<
     );
 
   assert.deepEqual(faults, []);
-  // The guest is shut down for its restart and for its move.
-  const ownSeconds = 2 * (story.shutdownSeconds - 3) + (kind === 'qemu' ? story.bootSeconds : 0);
+  // The guest is shut down for its restart and for its move, which begins with the next poll.
+  const [slowSeconds, pollSeconds] = [story.shutdownSeconds - 3, isService ? 10 : 60];
+  const restartSeconds = Math.ceil(slowSeconds / pollSeconds) * pollSeconds;
+  const ownSeconds = restartSeconds + slowSeconds + (kind === 'qemu' ? story.bootSeconds : 0);
   const limit =
     (trouble.curedAfter?.[isService ? 1 : 0] ?? Infinity) + 1 + ownSeconds / 60 + (trouble.delay ?? delay);
   if (staysWithNode && minutes > limit) assert.ok(curedAfter <= limit, `cured after ${curedAfter} min`);

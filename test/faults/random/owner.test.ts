@@ -110,6 +110,7 @@ testRandomStories({
     { seed: 660_001, path: '5' },
     { seed: 1_584_620_070, path: '41' },
     { seed: 33_725_532, path: '2' },
+    { seed: 1_781_969_623, path: '32' },
   ],
   written: DISTURBED_COMMANDS,
   words: 'random/owner',

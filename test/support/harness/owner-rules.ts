@@ -11,6 +11,11 @@ export class OwnerRules {
   readonly foreign = new Set<number>();
   /** Those of them that no read can tell from a copy: backups restored on the vmid of a deleted copy. */
   readonly lookalikes = new Set<number>();
+  /**
+   * Clones of a deleted copy on its vmid, with the state that knows that copy. To any other state, such a clone is the
+   * copy with a new network card.
+   */
+  readonly clonesInPlace = new Map<number, string>();
   /** Those that get in a protected guest's way until the owner deletes them. */
   readonly temporary = new Set<number>();
   /** The vmids that the owner has deleted, and with them their permissions. */
@@ -45,7 +50,7 @@ export class OwnerRules {
   breach(
     call: string,
     form: URLSearchParams,
-    { now, kinds }: { now: number; kinds: () => readonly string[] },
+    { now, kinds, state }: { now: number; state: string; kinds: () => readonly string[] },
   ): string | null {
     const [, path] = /\/(?:lxc|qemu)\/(\d+)/.exec(call) ?? [];
     const isCreation = /\/(lxc|qemu)$/.test(call) && form.get('force') !== '1';
@@ -58,6 +63,7 @@ export class OwnerRules {
     if (form.get('onboot') === '1' && wasBlocked()) return null;
     if (call.endsWith('/cluster/ha/resources') && this.deleted.has(vmid) && this.#isUnreadable(vmid))
       return null;
+    if ((this.clonesInPlace.get(vmid) ?? state) !== state) return null;
     // The owner has confirmed that a rehearsal shuts down every guest of the node, and starts it again.
     if (this.foreign.has(vmid) && !this.lookalikes.has(vmid))
       return /\/status\/(shutdown|start)$/.test(call) && kinds().includes('rehearsal')

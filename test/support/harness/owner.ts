@@ -131,6 +131,7 @@ async function createOwn(
   await restore(stage, like, vmid, [...fields, nameField(own, name), 'onboot=0']);
   owner.foreign.add(vmid);
   if (!isUnique && (vmid === last || (isConnected && owner.deleted.has(vmid)))) owner.lookalikes.add(vmid);
+  if (name === 'clone' && vmid === last) owner.clonesInPlace.set(vmid, stage.stateOf(stage.who));
   if (isConnected || owner.lookalikes.has(vmid)) owner.temporary.add(vmid);
   const net = (await configOf(stage, own))['net0'] ?? '';
   const elsewhere = isUnique ? net.replace(/ip=[\d.]+/, 'ip=10.0.0.77') : net;
