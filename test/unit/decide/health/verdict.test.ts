@@ -5,7 +5,7 @@ import { probesPass } from '../../../../lib/decide/health/verdict.ts';
 import type { Verdict } from '../../../../lib/model/decision.ts';
 import type { Inventory } from '../../../../lib/model/inventory/inventory.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
-import { containerOf, NOW, probeOf } from '../../../support/decide/parts.ts';
+import { configOf, containerOf, NOW, probeOf } from '../../../support/decide/parts.ts';
 import { world, type World } from '../../../support/decide/world.ts';
 
 function verdictOf(w: World, name = 'dns'): Verdict {
@@ -484,4 +484,21 @@ for (const [what, w, kinds] of [
 test('mass failure: a bad response counts as a failure even if most guests do not respond', () => {
   const w = neighbours(world().answers('dns', 'refused'), 3);
   assert.deepEqual([verdictOf(w).kind, verdictOf(w, 'c0').kind], ['unhealthy', 'inconclusive']);
+});
+
+test('the failure of a guest without a connected interface names that cause', () => {
+  const reasonWith = (...areDown: boolean[]): string => {
+    const nets = areDown.map((isDown, n) => ({
+      key: `net${n}`,
+      bridge: 'vmbr0',
+      tag: null,
+      trunks: null,
+      ...(isDown ? { isDown } : {}),
+    }));
+    const w = world().answers('dns', 'silent');
+    w.changeDetail('pve1', 101, { config: configOf({ nets }) });
+    return verdictOf(w).reason;
+  };
+  assert.match(reasonWith(true), /^the network of CT 101 is disconnected in its config/);
+  assert.doesNotMatch(reasonWith(true, false), /disconnected/);
 });
