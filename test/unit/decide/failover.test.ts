@@ -256,10 +256,10 @@ test('MACs of another vmid than the current one do not identify its backups', ()
 });
 
 // Target
-test('blocks if no node can take the guest, and gives a reason for each node', () => {
+test('blocks if no node can take the guest, and gives the reason for each node', () => {
   const w = dueWorld().but((x) => void (x.view.storages = []));
   const decision = w.decides();
-  blockedBy(decision, 'target', /home\/pve2:? storage local was not found; home\/pve3:? storage local/);
+  blockedBy(decision, 'target', /home\/pve2 and home\/pve3: storage local was not found/);
   assert.equal(decision.rejected.length, 2);
 });
 test('a requested target is the only candidate', () => {
