@@ -21,6 +21,8 @@ function withAllClear(first: Notice, queued: readonly Notice[]): Notice[] {
   if (first.isDispensable !== true) return [];
   const own = queued.filter((notice) => needKeyOf(notice) === needKeyOf(first) && notice.at >= first.at);
   const end = own.find(({ urgency }) => urgency !== 'warning');
+  // The return of a node is news in itself.
+  if (end?.about?.kind === 'node-back') return own.filter(({ at }) => at < end.at);
   const isPlain = end?.urgency === 'info' && end.next === undefined && end.about?.state !== undefined;
   return isPlain ? own.filter(({ at }) => at <= end.at) : [];
 }
