@@ -17,7 +17,7 @@ testRandomStories({
       .map((step) => step.replace(/\brevive /, 'press the button of ')),
   ),
   fixed: { seeds: [1, 2], runs: 2 },
-  regressions: [{ seed: 513_184_155, path: '32' }],
+  regressions: [{ seed: 486_855_702, path: '10' }],
   written: DISTURBED_COMMANDS,
   words: 'random/pair',
   told: (all) =>

@@ -125,7 +125,8 @@ function* healing({ nodes, containers, isPair = false }: RandomWorld, stage: Sta
     yield* ['as a', 'wait 20s', `run fence on ${node} --yes ${node}`];
     if (stage.exit !== 0) refused.push(node);
   }
-  yield* ['wait 2m', 'join', 'as b', 'cron 2', 'as a', 'cron 2'];
+  // A pair relies on polls during a node's start delay (`unseen-power-on`).
+  yield* [...(isPair ? ['as a', 'cron 3'] : ['wait 2m']), 'join', 'as b', 'cron 2', 'as a', 'cron 2'];
   // An unfinished failover relies on the fence, and its refusal says to retry afterwards.
   for (const node of refused) yield* [`run fence on ${node} --yes ${node}`, 'wait 2m'];
 }
@@ -142,7 +143,13 @@ export function meantToRun({ containers }: RandomWorld, stage: Stage, steps: rea
       const need = stage.state().needs[`${kind} ${name}`];
       return need?.toldAt != null && need.dormant !== true;
     });
-  return containers.map(({ name }) => name).filter((name) => !isStopped(name) && !isGone(name));
+  // The same holds if they have put a disconnected restore in its place.
+  const isDisconnected = (name: string): boolean =>
+    stage.rules.owner.lookalikes.size > 0 &&
+    stage.state().containers[name]?.verdict?.reason.includes('is disconnected in its config') === true;
+  return containers
+    .map(({ name }) => name)
+    .filter((name) => !isStopped(name) && !isGone(name) && !isDisconnected(name));
 }
 
 /** Checks that every container runs at most once and nothing is left over. */

@@ -316,27 +316,13 @@ export class Rules {
     );
   }
 
-  /** Whether the guest has a newer copy that has never run. A boot may still start the one that the owner has stopped. */
-  #hasMovedWhileOff({ hostname, vmid }: RunningCopy): boolean {
-    return this.#labs
-      .containers()
-      .some(
-        (other) =>
-          other.hostname === hostname &&
-          other.vmid > vmid &&
-          !isDrillVmid(other.vmid) &&
-          !this.#everRan.has(placeOf(other)),
-      );
-  }
-
   /** Records who has ended the last copy of each container. */
   #whoEnds(): void {
     const running = this.#serving(this.#labs.running()).filter(({ hostname }) => !NAMELESS.test(hostname));
     for (const copy of running) {
       this.#last.set(copy.hostname, { copy, end: null });
       const isNew = !this.#everRan.has(placeOf(copy)) && !this.#originals.has(placeOf(copy));
-      const isResumed = this.#keptOff.get(copy.hostname) === copy.vmid && !this.#hasMovedWhileOff(copy);
-      if (isNew || isResumed) this.#keptOff.delete(copy.hostname);
+      if (isNew || this.#keptOff.get(copy.hostname) === copy.vmid) this.#keptOff.delete(copy.hostname);
     }
     for (const [name, one] of this.#last) {
       if (one.end !== null || running.some(({ hostname }) => hostname === name)) continue;

@@ -86,7 +86,8 @@ export class Owner {
   #unread(): Received[] {
     const unread = this.#home.inbox.slice(this.#read);
     this.#read += unread.length;
-    this.#open.push(...unread.flatMap(({ sent }) => adviceIn(sent)));
+    for (const advice of unread.flatMap(({ sent }) => adviceIn(sent)))
+      this.#open = [...this.#open.filter((older) => !isReplacedBy(older, advice)), advice];
     return unread;
   }
 
@@ -138,4 +139,12 @@ export class Owner {
     );
     return guest?.node ?? first;
   }
+}
+
+/** The owner obeys the newest message, so a failback of several guests replaces that of one. */
+function isReplacedBy(older: Advice, newer: Advice): boolean {
+  const guestsOf = ({ line }: Advice): string[] =>
+    /^proxwarden failback ([^-]+)$/.exec(line)?.[1]?.split(' ') ?? [];
+  const [some, all] = [guestsOf(older), guestsOf(newer)];
+  return some.length > 0 && some.length < all.length && some.every((guest) => all.includes(guest));
 }

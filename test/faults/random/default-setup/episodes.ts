@@ -21,7 +21,7 @@ export const EPISODES: Readonly<Record<string, Episode>> = {
     const [before, presses] = [home.inbox.length, owner.presses];
     await outage(scene);
     await home.minutes(1);
-    // A large guest needs a second command, whose result is another event. Until then it fits on no other node.
+    // A large guest's restore outlasts the first message's promise. It needs a second command, whose result is another event. Until then it fits on no other node.
     const secondFailback = home.setup.isLarge ? 1 : 0;
     // Down, recovered, node back and returned. Answers to buttons, and advice for jobs and votes with its all-clear, are further events.
     const titles = home.inbox
@@ -29,7 +29,7 @@ export const EPISODES: Readonly<Record<string, Episode>> = {
       .flatMap(({ title, text }) =>
         /`pve(sh|cm) /.test(text) ||
         /^Resolved: .* no job update$/.test(title) ||
-        (home.setup.isLarge && /^web would not|risk to web is gone/.test(title))
+        (home.setup.isLarge && /^web would not|risk to web is gone|being failed over/.test(title))
           ? []
           : [title],
       );

@@ -101,7 +101,9 @@ export function* misleading(trace: Trace): Found {
           ? []
           : truths.some((truth) => holds(truth, between(trace, 0, truth.at), ...groups));
       });
+      // An invalid inventory has the host that has found it as its subject.
       const nodes = told.items
+        .filter(({ condition }) => condition !== 'inventory')
         .map(({ subject }) => nameOf(subject))
         .filter((name) => trace.nodes.includes(name));
       const named = headline.match(/pve\d/g) ?? [];
