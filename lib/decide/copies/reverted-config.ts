@@ -1,8 +1,9 @@
-/** Recognizes a power cut just after a restore over an old copy, which has brought that copy's config back. Pure. */
+/** Recognizes a power cut just after a restore, which has brought an earlier config back. Pure. */
 
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { isRetired } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
+import { isHalfRestored } from './half-restored.ts';
 import type { Subject } from './identity.ts';
 import { lineOf } from './recorded-copies.ts';
 
@@ -15,8 +16,11 @@ export function hasRevertedConfig(subject: Subject, current: Copy): boolean {
   // Later, only an operator can have removed the line, and it is written again.
   const wasBrief = (record?.lastHealthyAt ?? 0) <= current.since + UNSYNCED_MS;
   const isStandalone = observation.clusters[current.cluster]?.standalone === true;
+  // The last node of a cluster may be left with the config from before the end of the restore.
+  const detail = detailOfCopy(observation, current);
+  const mayHaveLost = isStandalone || (detail !== undefined && isHalfRestored(detail));
   return (
-    (wasBrief && isStandalone && lacksLineAfterBoot(subject, current)) || hasDisklessConfig(subject, current)
+    (wasBrief && mayHaveLost && lacksLineAfterBoot(subject, current)) || hasDisklessConfig(subject, current)
   );
 }
 

@@ -12,8 +12,8 @@ import { RUNS, SEED } from '../../support/switches.ts';
 import { House, LAYOUTS } from './boots/house.ts';
 import { Machines, MACHINES } from './boots/machines.ts';
 
-/** In the last, a power cut undoes the record of a copy's start. */
-const SAMPLE = [1, 2, 3, 4, 5, 6, 1_584_915_640];
+/** In the last two, a power cut undoes the record of a copy's start, and the end of its restore. */
+const SAMPLE = [1, 2, 3, 4, 5, 6, 1_584_915_640, 292_482_173];
 
 /** Seconds from the return of the power; null: the machine stays off until the end. */
 const delay = fc.constantFrom(0, 0, 20, 60, 130, 240, 420, null);
@@ -61,12 +61,16 @@ for (const seed of seeds)
         // The unprivileged service of a pair cannot unlock what an interrupted restore or backup has left.
         if (layout === 'pair' && typeof failover === 'number' && house.home.down.length > 0)
           return assert.notDeepEqual(house.advised, []);
+        // A copy whose config was lost cannot start, so the owner is advised to return to the original.
+        const advice = JSON.stringify(house.advised);
+        const isAway = (name: string): boolean =>
+          house.replaced.has(name) && !advice.includes(`adopt ${name} `);
         if (house.home.down.length > 0) await house.obey('pve2');
         assert.ok(
           await house.runWithin(8, ...names),
           `all machines are on, but not ${house.home.down.join()}`,
         );
         for (const [n, place] of house.where(...names).entries())
-          assert.match(place, house.replaced.has(names[n] ?? '') ? /^pve\d\/\d{7,}$/ : /^pve\d\/\d+$/);
+          assert.match(place, isAway(names[n] ?? '') ? /^pve\d\/\d{7,}$/ : /^pve\d\/\d+$/);
       }));
   }
