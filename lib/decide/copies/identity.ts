@@ -37,7 +37,14 @@ export interface Subject {
   readonly record:
     | Pick<
         GuestState,
-        'current' | 'attempts' | 'identity' | 'known' | 'lastHealthyAt' | 'configLostAt' | 'repairedEpoch'
+        | 'current'
+        | 'attempts'
+        | 'identity'
+        | 'known'
+        | 'lastHealthyAt'
+        | 'uncountedHealthyAt'
+        | 'configLostAt'
+        | 'repairedEpoch'
       >
     | undefined;
 }

@@ -62,7 +62,10 @@ for (const seed of seeds)
         if (layout === 'pair' && typeof failover === 'number' && house.home.down.length > 0)
           return assert.notDeepEqual(house.advised, []);
         // A copy whose config was lost cannot start, so the owner is advised to return to the original.
-        const advice = JSON.stringify(house.advised);
+        const hasLostConfig =
+          typeof failover === 'number' &&
+          house.home.inbox.some(({ text }) => text.includes('has lost the new config'));
+        const advice = hasLostConfig ? JSON.stringify(house.advised) : '';
         const isAway = (name: string): boolean =>
           house.replaced.has(name) && !advice.includes(`adopt ${name} `);
         if (house.home.down.length > 0) await house.obey('pve2');
