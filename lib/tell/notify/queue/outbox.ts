@@ -5,6 +5,7 @@
 
 import { join } from 'node:path';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
+import type { Claim } from '../../../model/items.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
 import { DurableJson } from '../../../state/directory/durable.ts';
 import type { StateLocation } from '../../../state/directory/location.ts';
@@ -180,6 +181,8 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
           lost.push(entry);
           return false;
         });
+        // An all-clear must not outlive a later alert about its condition.
+        outbox.waiting = outbox.waiting.filter((entry) => !lost.some((alert) => revokes(alert, entry)));
         return lost;
       });
     },
@@ -212,6 +215,14 @@ function isDue(
 
 function expiryOf({ claims = [] }: Notice): number {
   return claims.some(({ state }) => state === 'resolved') ? ALL_CLEAR_EXPIRY_MS : EXPIRY_MS;
+}
+
+function revokes(later: OutboxEntry, { target, notice }: OutboxEntry): boolean {
+  const isRaised = ({ condition, subject }: Claim): boolean =>
+    later.notice.claims?.some(
+      (claim) => claim.state !== 'resolved' && claim.condition === condition && claim.subject === subject,
+    ) === true;
+  return later.target === target && later.notice.at > notice.at && notice.claims?.some(isRaised) === true;
 }
 
 function quotesStep({ urgency, next, about }: Notice): boolean {

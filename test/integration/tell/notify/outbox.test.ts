@@ -175,6 +175,21 @@ test('an all-clear waits for a month, because its alert may be the last message 
   assert.deepEqual([await waitingAfter(29), await waitingAfter(2)], [['web is up'], []]);
 });
 
+test('an all-clear expires with a later alert about its condition', async (t) => {
+  const b = bench(t);
+  b.broken.add('phone');
+  const run = b.notifier([PHONE]);
+  const told = (subject: string, state: 'present' | 'resolved', at: number) =>
+    about(`${subject} ${state}`, { at, claims: [{ condition: 'guest-down', subject, state }] });
+  run.add([told('web', 'resolved', NOW), told('db', 'resolved', NOW), told('web', 'present', NOW + MINUTE)]);
+  b.wait(73 * 60 * MINUTE);
+  await run.flush();
+  assert.deepEqual(
+    b.outbox.waiting().map(({ notice }) => notice.title),
+    ['db resolved'],
+  );
+});
+
 test('drops the notifications of targets that were removed from the inventory', async (t) => {
   const b = bench(t);
   b.notifier().add([about('web is down')]);
