@@ -170,8 +170,11 @@ function detailsOf({ notices, first, about }: Section, title: string): string[] 
   return quote === '' ? reasons : [[quote, ...reasons.slice(0, 1)].join(': '), ...reasons.slice(1)];
 }
 
-/** A clause of four words or more, with the name of the fence driver that has reported it. */
-const LAST_CLAUSE = /(?:; [\w-]+)?[;:] ((?:[^\s;:]+ ){3,}[^\s;:]+)$/;
+/**
+ * A last clause of four words or more: a statement of its own, or the reason for the only item. In a list of items or in
+ * parentheses, it belongs to its neighbors.
+ */
+const LAST_CLAUSE = /(?:; (?:ha-watchdog: )?|(?<=^[^:;]*): )((?:[^\s;:()`]+ ){3,}[^\s;:()`]+)$/;
 
 /** The clause with which the different reasons of all guests end gets a line of its own. */
 function splitOffLastClause<T extends { readonly text: string }>(
