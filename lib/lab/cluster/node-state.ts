@@ -28,6 +28,8 @@ export interface NodeState {
   /** Whether the node is in the majority partition; false while corosync sees it as isolated. */
   member: boolean;
   bootedAt: number;
+  /** The `bootedAt` of the last boot whose shutdown has begun. */
+  stoppingBoot?: number;
   /** The nodes that have been in its partition since its boot. */
   met: Set<string>;
   /** When the node stopped responding to the other nodes; null: it is responding. */

@@ -22,8 +22,11 @@ export function shutdownNode(
   { reboot, by }: { readonly reboot: boolean; readonly by: 'hand' | 'API' },
 ): void {
   const { core, nodes, watchdog } = world;
-  const { power, bootedAt } = nodes.get(node);
-  if (power === 'off') return;
+  const machine = nodes.get(node);
+  const { power, bootedAt } = machine;
+  // systemd stops the guests only once, however often it is asked.
+  if (power === 'off' || machine.stoppingBoot === bootedAt) return;
+  machine.stoppingBoot = bootedAt;
   core.event(`node ${node}: ${reboot ? 'reboot' : 'shutdown'} by ${by}`);
   const at = (ms: number, work: () => void): void => {
     core.after(ms, () => {
