@@ -186,7 +186,7 @@ function tightest(
   const awaited = pool?.awaited ?? 0;
   if (pool === undefined || pool.free - pool.floor - awaited > free - floor)
     return { free, floor, where: place };
-  const needed = awaited === 0 ? '' : `, in which queued restores need ${formatSize(awaited)}`;
+  const needed = awaited === 0 ? '' : `, whose reserve includes ${formatSize(awaited)} for queued restores`;
   const where = { node: place.node, storage: `${pool.name} (the thin pool of ${place.storage}${needed})` };
   return { free: pool.free, floor: pool.floor + awaited, where, pool: pool.name };
 }

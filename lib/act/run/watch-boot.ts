@@ -98,14 +98,18 @@ export async function planBootWatch(
   const hasPower = readings.includes('on') && !readings.includes('off');
   const mayCut = wasOff && !keepPower;
   if (unseen !== undefined && !hasPower) {
-    const doubt = `the state has no record of ${listed(unknown.map(({ name }) => name))}, and ${unseen} does not respond, so a failover to it cannot be ruled out`;
+    const doubt = `the state has no record of ${listed(
+      unknown.map(({ name }) => name),
+      Infinity,
+    )}, and ${unseen} does not respond, so a failover to it cannot be ruled out`;
+    const atConsole = `at the console of ${place.node}, stop each of these guests that may have moved, and set onboot=0 on it`;
     if (!keepPower)
       throw new BlockedError(`refusing to power on ${place.node}: ${doubt}`, {
-        hint: `repeat this command when ${unseen} responds; otherwise, for ${place.node}, ${offlineRepairHint(place, null)}`,
+        hint: `repeat this command when ${unseen} responds; otherwise, for ${place.node}, ${offlineRepairHint(place, atConsole)}`,
       });
     note(
       context,
-      `${doubt}; originals may start beside their copies, so before ${place.node} is on the network, ${consoleSteps(place, null)}`,
+      `${doubt}; originals may start beside their copies, so before ${place.node} is on the network, ${atConsole}`,
     );
   }
   if (guests.length === 0) return null;
@@ -113,7 +117,7 @@ export async function planBootWatch(
   if (mayCut && delay !== undefined && delay < ONBOOT_DELAY_SECONDS)
     throw new BlockedError(
       `refusing to power on ${place.node}: its start delay is only ${delay} s, so it would start the old copies of ${listed(guests.map(({ name }) => name))}`,
-      { hint: offlineRepairHint(place, null) },
+      { hint: offlineRepairHint(place, consoleSteps(place, null)) },
     );
   return { place, api, guests, mayCut, hasDelay: delay !== undefined };
 }
@@ -243,14 +247,13 @@ async function cutPower(
   return new BlockedError(
     `${node} was powered off again because it would have started old copies: ${problem}`,
     {
-      hint: offlineRepairHint(place, exposed),
+      hint: offlineRepairHint(place, consoleSteps(place, exposed)),
     },
   );
 }
 
-function offlineRepairHint(place: Target, exposed: readonly ExposedCopy[] | null): string {
-  const { node } = place;
-  return `unplug its network cable and run \`proxwarden fence on ${node} --yes ${node} --keep-power\`; ${consoleSteps(place, exposed)}; then reconnect the cable`;
+function offlineRepairHint({ node }: Target, atConsole: string): string {
+  return `unplug its network cable and run \`proxwarden fence on ${node} --yes ${node} --keep-power\`; ${atConsole}; then reconnect the cable`;
 }
 
 function problemText({ node }: Target, exposed: readonly ExposedCopy[] | null): string {

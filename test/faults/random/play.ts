@@ -137,19 +137,22 @@ export function meantToRun({ containers }: RandomWorld, stage: Stage, steps: rea
     steps.some((step) => new RegExp(`(stop of ${name} by hand|the owner .* of ${name})$`).test(step)) &&
     stage.state().containers[name]?.verdict?.kind === 'stopped-by-hand';
   // Of a guest whose only copy the owner has destroyed, nothing but an alert can be expected.
+  // The same holds if they have put a disconnected restore in its place.
+  const isReplaced = (name: string): boolean => {
+    const { current, verdict } = stage.state().containers[name] ?? {};
+    const { lookalikes } = stage.rules.owner;
+    const hasCopiedOne = [...lookalikes].some(
+      (vmid) => vmid % 1_000_000 === (current?.vmid ?? 0) % 1_000_000,
+    );
+    return hasCopiedOne && verdict?.reason.includes('is disconnected in its config') === true;
+  };
   const isGone = (name: string): boolean =>
-    stage.rules.owner.wiped.has(name) &&
+    (stage.rules.owner.wiped.has(name) || isReplaced(name)) &&
     ['down', 'container'].some((kind) => {
       const need = stage.state().needs[`${kind} ${name}`];
       return need?.toldAt != null && need.dormant !== true;
     });
-  // The same holds if they have put a disconnected restore in its place.
-  const isDisconnected = (name: string): boolean =>
-    stage.rules.owner.lookalikes.size > 0 &&
-    stage.state().containers[name]?.verdict?.reason.includes('is disconnected in its config') === true;
-  return containers
-    .map(({ name }) => name)
-    .filter((name) => !isStopped(name) && !isGone(name) && !isDisconnected(name));
+  return containers.map(({ name }) => name).filter((name) => !isStopped(name) && !isGone(name));
 }
 
 /** Checks that every container runs at most once and nothing is left over. */

@@ -12,8 +12,8 @@ export class OwnerRules {
   /** Those of them that no read can tell from a copy: backups restored on the vmid of a deleted copy. */
   readonly lookalikes = new Set<number>();
   /**
-   * Clones of a deleted copy on its vmid, with the state that knows that copy. To any other state, such a clone is the
-   * copy with a new network card.
+   * Clones of a deleted copy on its vmid, with the state that knows that copy. Any other state knows no identifiers,
+   * and may correct the lineage in the clone's notes.
    */
   readonly clonesInPlace = new Map<number, string>();
   /** Those that get in a protected guest's way until the owner deletes them. */
@@ -63,7 +63,9 @@ export class OwnerRules {
     if (form.get('onboot') === '1' && wasBlocked()) return null;
     if (call.endsWith('/cluster/ha/resources') && this.deleted.has(vmid) && this.#isUnreadable(vmid))
       return null;
-    if ((this.clonesInPlace.get(vmid) ?? state) !== state) return null;
+    const isNote =
+      call.endsWith('/config') && [...form.keys()].every((key) => /^(description|digest)$/.test(key));
+    if (isNote && (this.clonesInPlace.get(vmid) ?? state) !== state) return null;
     // The owner has confirmed that a rehearsal shuts down every guest of the node, and starts it again.
     if (this.foreign.has(vmid) && !this.lookalikes.has(vmid))
       return /\/status\/(shutdown|start)$/.test(call) && kinds().includes('rehearsal')

@@ -45,7 +45,7 @@ for (const [free, guests, hasBackup] of [
       hasBackup,
     );
     assert.equal(
-      /thin pool of \S+, in which queued restores need/.test(text.replaceAll(/\s+/g, ' ')),
+      /thin pool of \S+, whose reserve includes [^)]+ for queued restores/.test(text.replaceAll(/\s+/g, ' ')),
       !hasBackup,
     );
   });

@@ -68,6 +68,7 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
   // The backups from an outage do not count as usable, nor do those from before an adoption.
   backup: { holds: any('nas broken old-backup uncopied backup-storage schedule'), persists: any('nas') },
   'backup-job-disabled': exactly(any('job')),
+  // A node in maintenance takes no guest.
   target: { holds: any(`full nas targets maintenance ${ABSENT} silent`) },
   'canary-silent': exactly(any('gateway')),
   // The response of a guest whose copies are in doubt counts as a sign of life of their nodes.
