@@ -67,6 +67,7 @@ const CONDITIONS: Readonly<Record<string, Meaning>> = {
 const FINDINGS: Readonly<Record<string, Meaning>> = {
   // The backups from an outage do not count as usable, nor do those from before an adoption.
   backup: { holds: any('nas broken old-backup uncopied backup-storage schedule'), persists: any('nas') },
+  'backup-old': { holds: any('old-backup') },
   'backup-job-disabled': exactly(any('job')),
   // A node in maintenance takes no guest.
   target: { holds: any(`full nas targets maintenance ${ABSENT} silent`) },
