@@ -82,5 +82,5 @@ function failedChecksAdvice(
 ): string {
   if (op.data.wasHealthy === true)
     return `${name} passed its checks on ${from.node}, so look for the cause on ${target.node}`;
-  return `the checks failed on the copy too, so verify that the ${checks.length === 1 ? 'check is' : 'checks are'} correct`;
+  return `the checks failed on the copy too, so run \`proxwarden check ${name}\` and verify that the ${checks.length === 1 ? 'check is' : 'checks are'} correct`;
 }
