@@ -37,7 +37,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
       yaml.replace('restoreStorage: local', 'restoreStorage: nowhere'),
     );
     const to = await run(disk, 'failover', 'web', '--planned');
-    assert.match(to.stderr, /home\/pve3: storage nowhere was not found/, told(to));
+    assert.match(to.stderr, /home\/pve3 and home\/pve2: storage nowhere was not found/, told(to));
     assert.equal(to.code, 4);
     assertUntouched(stage);
     assert.deepEqual(await tasksOf(stage), ['vzdump 102'], 'only the requested backup may run');
