@@ -220,7 +220,7 @@ function expiryOf({ claims = [] }: Notice): number {
 function revokes(later: OutboxEntry, { target, notice }: OutboxEntry): boolean {
   const isRaised = ({ condition, subject }: Claim): boolean =>
     later.notice.claims?.some(
-      (claim) => claim.state !== 'resolved' && claim.condition === condition && claim.subject === subject,
+      (claim) => claim.state === 'present' && claim.condition === condition && claim.subject === subject,
     ) === true;
   return later.target === target && later.notice.at > notice.at && notice.claims?.some(isRaised) === true;
 }

@@ -179,9 +179,14 @@ test('an all-clear expires with a later alert about its condition', async (t) =>
   const b = bench(t);
   b.broken.add('phone');
   const run = b.notifier([PHONE]);
-  const told = (subject: string, state: 'present' | 'resolved', at: number) =>
+  const told = (subject: string, state: 'present' | 'unknown' | 'resolved', at: number) =>
     about(`${subject} ${state}`, { at, claims: [{ condition: 'guest-down', subject, state }] });
-  run.add([told('web', 'resolved', NOW), told('db', 'resolved', NOW), told('web', 'present', NOW + MINUTE)]);
+  run.add([
+    told('web', 'resolved', NOW),
+    told('db', 'resolved', NOW),
+    told('web', 'present', NOW + MINUTE),
+    told('db', 'unknown', NOW + MINUTE),
+  ]);
   b.wait(73 * 60 * MINUTE);
   await run.flush();
   assert.deepEqual(
