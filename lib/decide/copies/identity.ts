@@ -37,14 +37,7 @@ export interface Subject {
   readonly record:
     | Pick<
         GuestState,
-        | 'current'
-        | 'attempts'
-        | 'identity'
-        | 'known'
-        | 'lastHealthyAt'
-        | 'uncountedHealthyAt'
-        | 'configLostAt'
-        | 'repairedEpoch'
+        'current' | 'attempts' | 'identity' | 'known' | 'lastHealthyAt' | 'configLostAt' | 'repairedEpoch'
       >
     | undefined;
 }

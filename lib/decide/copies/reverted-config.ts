@@ -14,8 +14,7 @@ const UNSYNCED_MS = 60_000;
 export function hasRevertedConfig(subject: Subject, current: Copy): boolean {
   const { observation, record } = subject;
   // Later, only an operator can have removed the line, and it is written again.
-  const wasBrief =
-    Math.max(record?.lastHealthyAt ?? 0, record?.uncountedHealthyAt ?? 0) <= current.since + UNSYNCED_MS;
+  const wasBrief = (record?.lastHealthyAt ?? 0) <= current.since + UNSYNCED_MS;
   const isStandalone = observation.clusters[current.cluster]?.standalone === true;
   // The last node of a cluster may be left with the config from before the end of the restore.
   const detail = detailOfCopy(observation, current);
