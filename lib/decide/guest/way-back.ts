@@ -13,6 +13,7 @@ import { adoptCommand, type Place, type Subject } from '../copies/identity.ts';
 import { copyOfKey } from '../copies/names.ts';
 import { instanceNoteOf } from '../copies/peer-claim.ts';
 import { lineOf } from '../copies/recorded-copies.ts';
+import { hasRevertedConfig } from '../copies/reverted-config.ts';
 import { moveBackCommand, movedPaths, type MovedPaths } from '../copies/same-vmid.ts';
 import type { Assessment } from '../decision-input.ts';
 import { damageAdvice } from '../gates/retry.ts';
@@ -46,8 +47,15 @@ export function wayBackAdvice(assessment: Assessment, { observation, state }: Se
   const { guest, verdict, copies } = assessment;
   const { current } = copies;
   const record = state.containers[guest.name];
-  if (guest.mode !== 'protect' || current === null || copies.problems.length > 0) return null;
+  if (guest.mode !== 'protect' || current === null) return null;
   if (verdict.kind === 'healthy' || verdict.kind === 'inconclusive') return null;
+  if (copies.problems.length > 0) {
+    // The error state of the interrupted failover would hide this step, and `ack` repairs no config.
+    const isHidden = record?.error != null && copies.unsettled?.settledIn === current.cluster;
+    return isHidden && hasRevertedConfig({ guest, observation, record }, current)
+      ? copies.unsettled.next
+      : null;
+  }
   // The copy of a guest that was moved while it was stopped has had no chance to work.
   if (verdict.kind === 'stopped-by-hand' && record?.error == null) return null;
   if (!hasNeverWorked(record, current, observation.at)) return null;

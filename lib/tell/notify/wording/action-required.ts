@@ -165,7 +165,10 @@ export function openAlerts(
       ? [{ title, next }]
       : [],
   );
-  const atTop = groupMessages(requiredActions({ ...state, needs: Object.fromEntries(sent) }, busy));
+  const needs = Object.fromEntries(sent);
+  const atTop = groupMessages(
+    requiredActions({ ...state, needs }, busy).map((action) => withStepOfAlert(action, { ...state, needs })),
+  );
   // A choice is safe only beside the statement of what each version has.
   const isHarmless = ({ container, remedies = [] }: RequiredAction): boolean =>
     remedies.length === 0 && !hasOpenChoice(state, container);
@@ -183,6 +186,15 @@ export function openAlerts(
       new Set([...busy, ...atTop.flatMap(({ all }) => all.flatMap(({ container }) => container ?? []))]),
     ),
   ];
+}
+
+/** The alert of an error state may know a better step than `ack`, unless the error is newer than the last run. */
+function withStepOfAlert(action: RequiredAction, { containers, needs, lastRunAt }: State): RequiredAction {
+  const error = containers[action.container ?? '']?.error;
+  const { next, remedies = [] } = needs[`container ${action.container}`] ?? {};
+  return error == null || error.at > (lastRunAt ?? 0) || next === undefined
+    ? action
+    : { ...action, next, remedies };
 }
 
 function hasOpenChoice({ needs }: State, guest: string | null): boolean {
