@@ -12,7 +12,7 @@ import { RUNS, SEED } from '../../support/switches.ts';
 import { House, LAYOUTS } from './boots/house.ts';
 import { Machines, MACHINES } from './boots/machines.ts';
 
-/** In the last two, a power cut undoes the record of a copy's start, and the end of its restore. */
+/** In the last three, a power cut undoes the record of a copy's start, the end of its restore, and its start. */
 const SAMPLE = [1, 2, 3, 4, 5, 6, 1_584_915_640, 292_482_173, 1_885_674_008];
 
 /** Seconds from the return of the power; null: the machine stays off until the end. */

@@ -167,7 +167,9 @@ export function openAlerts(
   );
   const needs = Object.fromEntries(sent);
   const atTop = groupMessages(
-    requiredActions({ ...state, needs }, busy).map((action) => withStepOfAlert(action, { ...state, needs })),
+    requiredActions({ ...state, needs }, busy).map((action) =>
+      withoutReplacedStep(action, { ...state, needs }),
+    ),
   );
   // A choice is safe only beside the statement of what each version has.
   const isHarmless = ({ container, remedies = [] }: RequiredAction): boolean =>
@@ -188,13 +190,19 @@ export function openAlerts(
   ];
 }
 
-/** The alert of an error state may know a better step than `ack`, unless the error is newer than the last run. */
-function withStepOfAlert(action: RequiredAction, { containers, needs, lastRunAt }: State): RequiredAction {
+/**
+ * The alert of an error state may have another step than `ack`, such as a way back. That is safe only beside its
+ * reasons, so it is not quoted. An error that is newer than the last run has no alert yet.
+ */
+function withoutReplacedStep(
+  action: RequiredAction,
+  { containers, needs, lastRunAt }: State,
+): RequiredAction {
   const error = containers[action.container ?? '']?.error;
-  const { next, remedies = [] } = needs[`container ${action.container}`] ?? {};
-  return error == null || error.at > (lastRunAt ?? 0) || next === undefined
+  const { next = action.next } = needs[`container ${action.container}`] ?? {};
+  return error == null || error.at > (lastRunAt ?? 0) || next === action.next
     ? action
-    : { ...action, next, remedies };
+    : { ...action, next: undefined };
 }
 
 function hasOpenChoice({ needs }: State, guest: string | null): boolean {
