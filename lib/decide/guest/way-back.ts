@@ -49,13 +49,7 @@ export function wayBackAdvice(assessment: Assessment, { observation, state }: Se
   const record = state.containers[guest.name];
   if (guest.mode !== 'protect' || current === null) return null;
   if (verdict.kind === 'healthy' || verdict.kind === 'inconclusive') return null;
-  if (copies.problems.length > 0) {
-    // The error state of the interrupted failover would hide this step, and `ack` repairs no config.
-    const isHidden = record?.error != null && copies.unsettled?.settledIn === current.cluster;
-    return isHidden && hasRevertedConfig({ guest, observation, record }, current)
-      ? copies.unsettled.next
-      : null;
-  }
+  if (copies.problems.length > 0) return lostConfigAdvice({ guest, observation, record }, current, copies);
   // The copy of a guest that was moved while it was stopped has had no chance to work.
   if (verdict.kind === 'stopped-by-hand' && record?.error == null) return null;
   if (!hasNeverWorked(record, current, observation.at)) return null;
@@ -82,6 +76,16 @@ export function wayBackAdvice(assessment: Assessment, { observation, state }: Se
       ? damageAdvice({ guest, record, observation, now: observation.at })
       : '';
   return `to return to ${nameOf(original)} with its data from before the failover, run ${steps.join(', then ')}. That gives up ${loss}${damage}`;
+}
+
+/** The error state of a failover that a power cut has interrupted would hide this step, and `ack` repairs no config. */
+function lostConfigAdvice(
+  subject: Subject & { readonly record: GuestState | undefined },
+  current: Copy,
+  { unsettled }: Assessment['copies'],
+): string | null {
+  const isHidden = subject.record?.error != null && unsettled?.settledIn === current.cluster;
+  return isHidden && hasRevertedConfig(subject, current) ? unsettled.next : null;
 }
 
 function isOnline({ clusters }: Observation, { cluster, node }: Place): boolean {
