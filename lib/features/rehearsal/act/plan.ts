@@ -15,7 +15,7 @@ import { observe } from '../../../observe/observe.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { BlockedError, FailedError } from '../../../util/errors.ts';
 import type { DrillPlan } from '../../drill/act/plan.ts';
-import { rehearsalObstacle } from '../decide/obstacle.ts';
+import { autostartObstacle, rehearsalObstacle, type RehearsalObstacle } from '../decide/obstacle.ts';
 import { runningAmong } from './guests.ts';
 import { guestsOn } from './teardown.ts';
 import { planRehearsalGuest, smallestGuests } from './template.ts';
@@ -62,8 +62,7 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
   const decisions = decide({ inventory, observation, state: known, now, busy: new Map(), pendingCopies: [] });
   const running = allRunningOperations(context);
   const obstacle = rehearsalObstacle({ inventory, state: known, observation, decisions, running }, place);
-  if (obstacle !== null)
-    throw new BlockedError(`refusing to power off ${node}: ${obstacle.why}`, { hint: obstacle.fix });
+  refuseFor(obstacle, node);
   const view = observation.clusters[cluster];
   if (view === undefined) throw new FailedError(`cannot read the state of cluster ${cluster}`);
   const all = view.guests.filter(({ template }) => !template);
@@ -72,6 +71,15 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
     ...all.filter((guest) => guest.node !== node && guest.status === 'running'),
   ];
   await assertHostNotOnNode(context, api, view, node);
+  const stopped = guestsOn(all, [node]).filter((guest) => !guests.some(({ vmid }) => vmid === guest.vmid));
+  const details = await Promise.all(stopped.map(({ vmid }) => api.guestDetail(node, vmid, { signal })));
+  refuseFor(
+    autostartObstacle(
+      stopped.filter((_, index) => details[index]?.onboot === true),
+      node,
+    ),
+    node,
+  );
   const at = new Map(assess(inventory, observation, known).map((a) => [a.guest.name, a.copies.current]));
   const held = [...at].flatMap(([name, current]) =>
     current?.cluster === cluster && current.node === node ? [name] : [],
@@ -109,6 +117,11 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
     })),
     held,
   };
+}
+
+function refuseFor(obstacle: RehearsalObstacle | null, node: string): void {
+  if (obstacle !== null)
+    throw new BlockedError(`refusing to power off ${node}: ${obstacle.why}`, { hint: obstacle.fix });
 }
 
 /** Throws BlockedError if the ProxWarden host would lose power too, and so could not finish the rehearsal. */
