@@ -25,11 +25,11 @@ function expectRunning(...vmids: number[]): StoryStep {
   return ({ labs }) => assert.deepEqual(new Set(labs.running().map(({ vmid }) => vmid)), new Set(vmids));
 }
 
-function deleteAndRestore(kind: GuestKind): string[] {
+function deleteAndRestore(kind: GuestKind, node = 'pve2'): string[] {
   const archive = `${kind === 'lxc' ? 'restore=1 ostemplate' : 'archive'}=BACKUP(${NEWER},1)`;
   return [
     'the owner deletes copy 2 of web',
-    `api POST /nodes/pve2/${kind} vmid=${NEWER} storage=local ${archive}`,
+    `api POST /nodes/${node}/${kind} vmid=${NEWER} storage=local ${archive}`,
     'wait 40s',
   ];
 }
@@ -99,6 +99,23 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
     `stop ${NEWER} by hand`,
     START,
     'cron',
+    expectRunning(NEWER),
+  ],
+  'the old copy stays first if the newer one is restored on another node': [
+    ...GONE_BACK,
+    ...deleteAndRestore('lxc', 'pve3'),
+    START,
+    'cron 2',
+    expectRunning(OLD),
+  ],
+  'a restore on another node is first if the old copy has only just started': [
+    ...MOVED,
+    ...deleteAndRestore('lxc', 'pve3'),
+    `start ${OLD} by hand`,
+    'wait 2m',
+    START,
+    'wait 20m',
+    'cron 2',
     expectRunning(NEWER),
   ],
   'the owner returns to the newer copy': [
