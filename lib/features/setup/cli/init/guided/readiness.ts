@@ -80,7 +80,10 @@ export function readinessLines(diagnosed: SetupDiagnosis, standalone: boolean): 
     ready.length === 0
       ? `0 of ${counted(all.length, 'guest')} ${all.length === 1 ? 'is' : 'are'} ready${others.length === 0 ? '.' : ':'}`
       : `${ready.length} of ${counted(all.length, 'guest')} ${ready.length === 1 ? 'is' : 'are'} ready. ${how}${others.length === 0 ? '' : ' Not ready:'}`,
-    ...[...reasons].map(([why, group]) => `  ${listed(group.map(({ name }) => name))}: ${why}`),
+    ...[...reasons].map(([why, group]) => {
+      const names = group.map(({ name }) => name);
+      return `  ${listed(names, Infinity)}: ${why}`;
+    }),
     ...(unverified.size === 0
       ? []
       : [`${unverified.size} of ${counted(all.length, 'guest')} may recover, but could not be verified:`]),
