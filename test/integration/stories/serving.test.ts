@@ -108,6 +108,16 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
     'cron 2',
     expectRunning(OLD),
   ],
+  'the old copy stays first if the newer one is restored on the node that it has left': [
+    ...MOVED,
+    `migrate ${NEWER} to pve3`,
+    'cron',
+    ...GONE_BACK.slice(MOVED.length),
+    ...deleteAndRestore('lxc'),
+    START,
+    'cron 2',
+    expectRunning(OLD),
+  ],
   'a restore on another node is first if the old copy has only just started': [
     ...MOVED,
     ...deleteAndRestore('lxc', 'pve3'),
