@@ -10,13 +10,14 @@ import type { ClusterView } from '../../../model/cluster/observation.ts';
 import { drillVmid } from '../../../model/copies/drill.ts';
 import { canPowerOn, switchesPower } from '../../../model/inventory/fence.ts';
 import type { FenceConfig } from '../../../model/inventory/fence.ts';
+import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
 import { observe } from '../../../observe/observe.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { BlockedError, FailedError } from '../../../util/errors.ts';
 import type { DrillPlan } from '../../drill/act/plan.ts';
 import { autostartObstacle, rehearsalObstacle, type RehearsalObstacle } from '../decide/obstacle.ts';
-import { runningAmong } from './guests.ts';
+import { runningAmong, stoppedAmong } from './guests.ts';
 import { guestsOn } from './teardown.ts';
 import { planRehearsalGuest, smallestGuests } from './template.ts';
 import type { RehearsalVmPlan } from './vm.ts';
@@ -71,24 +72,21 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
     ...all.filter((guest) => guest.node !== node && guest.status === 'running'),
   ];
   await assertHostNotOnNode(context, api, view, node);
-  const stopped = guestsOn(all, [node]).filter((guest) => !guests.some(({ vmid }) => vmid === guest.vmid));
-  const details = await Promise.all(stopped.map(({ vmid }) => api.guestDetail(node, vmid, { signal })));
-  refuseFor(
-    autostartObstacle(
-      stopped.filter((_, index) => details[index]?.onboot === true),
-      node,
-    ),
-    node,
-  );
   const at = new Map(assess(inventory, observation, known).map((a) => [a.guest.name, a.copies.current]));
   const held = [...at].flatMap(([name, current]) =>
     current?.cluster === cluster && current.node === node ? [name] : [],
   );
-  const protectedAt = (vmid: number): string | null =>
-    [...at].find(
-      ([name, other]) =>
-        other?.cluster === cluster && other.vmid === vmid && inventory.guests[name]?.mode === 'protect',
-    )?.[0] ?? null;
+  const entriesAt = (vmid: number): ProtectedGuest[] =>
+    [...at].flatMap(([name, current]) =>
+      current?.cluster === cluster && current.vmid === vmid ? (inventory.guests[name] ?? []) : [],
+    );
+  const stopped = await Promise.all(
+    (await stoppedAmong(context, api, guestsOn(all, [node]))).map(async (guest) => {
+      const { onboot } = await api.guestDetail(node, guest.vmid, { signal });
+      return { ...guest, onboot, entry: entriesAt(guest.vmid)[0] };
+    }),
+  );
+  refuseFor(autostartObstacle(stopped, known, node), node);
   const peer = inventory.clusters[cluster]?.pair?.peer;
   const used = [
     ...view.guests,
@@ -113,7 +111,7 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
       vmid,
       node: on,
       name,
-      container: protectedAt(vmid),
+      container: entriesAt(vmid).find(({ mode }) => mode === 'protect')?.name ?? null,
     })),
     held,
   };
