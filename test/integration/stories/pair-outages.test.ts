@@ -52,6 +52,32 @@ story('a node that has just returned is not blamed for the outage before', PAIR,
   );
 });
 
+story('the newest message still offers the choice between two copies', PAIR, async (play) => {
+  await play.run('failover web --planned');
+  await play.minutes(2);
+  const received = play.listen();
+  const goBack = ['crash 10000101', 'start 101 by hand', 'wait 2h', 'cron on pve1 pve2', 'join'];
+  for (const step of [...goBack, 'crash 101']) await play.home.step(step);
+  await play.minutes(25);
+  assert.match(received().at(-1)?.text ?? '', /proxwarden adopt web 101/);
+});
+
+story(
+  'the other instance states the cause if the notes of a guest must not be changed',
+  PAIR,
+  async (play) => {
+    const received = play.listen();
+    await play.home.step('the owner replaces the network card of copy 1 of web');
+    play.breakService('pve1');
+    await play.minutes(25);
+    const texts = received()
+      .map(({ text }) => text)
+      .join('\n');
+    assert.match(texts, /`proxwarden status web` on pve1/);
+    assert.doesNotMatch(texts, /has not noticed/);
+  },
+);
+
 story(
   'a copy that one instance has kept makes room for the move of the other',
   { ...PAIR, gigabytes: 20, room: 1 },
