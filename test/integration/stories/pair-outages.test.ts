@@ -78,6 +78,16 @@ story(
   },
 );
 
+story('an instance that stops while two versions exist is named', PAIR, async (play) => {
+  await play.run('failover web --planned');
+  await play.minutes(2);
+  const goBack = ['crash 10000101', 'start 101 by hand', 'wait 2h', 'cron on pve1 pve2', 'join'];
+  for (const step of [...goBack, 'crash 101']) await play.home.step(step);
+  const received = play.listen();
+  for (const step of ['cron on pve1, 20 times', 'join']) await play.home.step(step);
+  assert.match(received().at(-1)?.text ?? '', /ProxWarden on pve2, .* has not noticed/);
+});
+
 story(
   'a copy that one instance has kept makes room for the move of the other',
   { ...PAIR, gigabytes: 20, room: 1 },
