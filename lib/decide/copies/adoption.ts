@@ -54,6 +54,7 @@ export function adoptionObstacle(input: AdoptionInput): Obstacle | null {
     otherKind(input, others) ??
     unreadCopy(input, others) ??
     runningCopy(input, others) ??
+    hibernatedCopy(input, others) ??
     addressConflict(input, others)
   );
 }
@@ -154,6 +155,24 @@ function runningCopy(input: AdoptionInput, others: readonly Copy[]): Obstacle | 
         why: `${copyName(running, guest.cluster)} is another copy of ${guest.name}, and is running`,
         hint: `run \`${guestCommand(running, 'shutdown')}\` on ${running.node} first, if ${guestLabel(place)} is to replace it`,
       };
+}
+
+/** A hibernated copy cannot be marked as an old one, and must not be resumed beside its replacement. */
+function hibernatedCopy(input: AdoptionInput, others: readonly Copy[]): Obstacle | null {
+  const { guest, observation, place } = input;
+  const hibernated = others.find(
+    (copy) =>
+      identifyGuest(input, copy, true) === 'copy' && detailOfCopy(observation, copy)?.lock === 'suspended',
+  );
+  if (hibernated === undefined || !needsLine(input)) return null;
+  const shutDown = `\`${guestCommand(hibernated, 'resume')} && ${guestCommand(hibernated, 'shutdown')}\` on ${hibernated.node}`;
+  return {
+    why: `${copyName(hibernated, guest.cluster)} is another copy of ${guest.name}, and is hibernated`,
+    hint:
+      detailOfCopy(observation, place)?.status === 'running'
+        ? `run \`${guestCommand(place, 'shutdown')}\` on ${place.node}, then ${shutDown}; repeat this command, then run \`${guestCommand(place, 'start')}\` on ${place.node}`
+        : `run ${shutDown} first`,
+  };
 }
 
 /** Names a guest that its online node has not reported on, and that may therefore be running. */

@@ -4,13 +4,13 @@ import type { NodeRef } from '../../../act/fence/confirm.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import { allRunningOperations } from '../../../act/operation/journals.ts';
 import { assess, decide } from '../../../decide/decide.ts';
+import type { Assessment } from '../../../decide/decision-input.ts';
 import { unverifiedFences } from '../../../decide/nodes/verified-fences.ts';
 import { fencesOf, nodeKey } from '../../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 import { drillVmid } from '../../../model/copies/drill.ts';
 import { canPowerOn, switchesPower } from '../../../model/inventory/fence.ts';
 import type { FenceConfig } from '../../../model/inventory/fence.ts';
-import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { labelWithName, type RunningGuest } from '../../../model/rehearsal.ts';
 import { observe } from '../../../observe/observe.ts';
 import type { PveApi } from '../../../pve/api.ts';
@@ -72,14 +72,12 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
     ...all.filter((guest) => guest.node !== node && guest.status === 'running'),
   ];
   await assertHostNotOnNode(context, api, view, node);
-  const at = new Map(assess(inventory, observation, known).map((a) => [a.guest.name, a.copies.current]));
-  const held = [...at].flatMap(([name, current]) =>
-    current?.cluster === cluster && current.node === node ? [name] : [],
+  const assessed = assess(inventory, observation, known).filter(
+    ({ copies }) => copies.current?.cluster === cluster,
   );
-  const entriesAt = (vmid: number): ProtectedGuest[] =>
-    [...at].flatMap(([name, current]) =>
-      current?.cluster === cluster && current.vmid === vmid ? (inventory.guests[name] ?? []) : [],
-    );
+  const held = assessed.flatMap(({ guest, copies }) => (copies.current?.node === node ? [guest.name] : []));
+  const entriesAt = (vmid: number): Assessment[] =>
+    assessed.filter(({ copies }) => copies.current?.vmid === vmid);
   const stopped = await Promise.all(
     (await stoppedAmong(context, api, guestsOn(all, [node]))).map(async (guest) => {
       const { onboot } = await api.guestDetail(node, guest.vmid, { signal });
@@ -111,7 +109,7 @@ export async function planRehearsal(context: ActContext, place: NodeRef): Promis
       vmid,
       node: on,
       name,
-      container: entriesAt(vmid).find(({ mode }) => mode === 'protect')?.name ?? null,
+      container: entriesAt(vmid).find(({ guest }) => guest.mode === 'protect')?.guest.name ?? null,
     })),
     held,
   };
