@@ -54,8 +54,8 @@ export function adoptionObstacle(input: AdoptionInput): Obstacle | null {
     otherKind(input, others) ??
     unreadCopy(input, others) ??
     runningCopy(input, others) ??
-    hibernatedCopy(input, others) ??
-    addressConflict(input, others)
+    addressConflict(input, others) ??
+    hibernatedCopy(input, others)
   );
 }
 
@@ -171,7 +171,7 @@ function hibernatedCopy(input: AdoptionInput, others: readonly Copy[]): Obstacle
     hint:
       detailOfCopy(observation, place)?.status === 'running'
         ? `run \`${guestCommand(place, 'shutdown')}\` on ${place.node}, then ${shutDown}; repeat this command, then run \`${guestCommand(place, 'start')}\` on ${place.node}`
-        : `run ${shutDown} first`,
+        : `shut down any guest that runs in its place, then run ${shutDown}, and repeat this command`,
   };
 }
 

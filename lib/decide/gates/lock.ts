@@ -60,7 +60,7 @@ export function lockGate({
     return fail(
       'lock',
       `${where} is hibernated, so it cannot be backed up or stopped`,
-      `run \`${guestCommand(current, 'resume')}\` on ${node}`,
+      `unless another guest has replaced it, run \`${guestCommand(current, 'resume')}\` on ${node}`,
     );
   const migration = runningMigration(observation, current);
   if (migration !== null) return fail('lock', migration.text, migration.next);

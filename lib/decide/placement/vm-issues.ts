@@ -65,7 +65,7 @@ export function vmIssues(
       ? [
           issueOfSource(
             'the VM is hibernated, so it cannot be backed up or stopped',
-            `run \`qm resume ${vmid}\` on its node`,
+            `unless another guest has replaced it, run \`qm resume ${vmid}\` on its node`,
           ),
         ]
       : []),
