@@ -166,12 +166,13 @@ function hibernatedCopy(input: AdoptionInput, others: readonly Copy[]): Obstacle
   );
   if (hibernated === undefined || !needsLine(input)) return null;
   const shutDown = `\`${guestCommand(hibernated, 'resume')} && ${guestCommand(hibernated, 'shutdown')}\` on ${hibernated.node}`;
+  const first =
+    detailOfCopy(observation, place)?.status === 'running'
+      ? `run \`${guestCommand(place, 'shutdown')}\` on ${place.node}, then`
+      : 'shut down any guest that runs in its place, then run';
   return {
     why: `${copyName(hibernated, guest.cluster)} is another copy of ${guest.name}, and is hibernated`,
-    hint:
-      detailOfCopy(observation, place)?.status === 'running'
-        ? `run \`${guestCommand(place, 'shutdown')}\` on ${place.node}, then ${shutDown}; repeat this command, then run \`${guestCommand(place, 'start')}\` on ${place.node}`
-        : `shut down any guest that runs in its place, then run ${shutDown}, and repeat this command`,
+    hint: `${first} ${shutDown}; repeat this command, then run \`${guestCommand(place, 'start')}\` on ${place.node}`,
   };
 }
 

@@ -216,7 +216,7 @@ function checkHealth(
         about,
         listed(bad.map((p) => `${p.probe}: ${p.reason}`)),
         isOff
-          ? `${detail.lock === 'suspended' ? 'resume' : 'start'} the guest first`
+          ? `${detail.lock === 'suspended' ? 'unless another guest has replaced it, resume' : 'start'} the guest first`
           : 'fix the service or the check; once a check has passed, its failures count toward a failover',
       ),
       level: probesPass(guest, probes) ? 'warn' : 'fail',
