@@ -157,7 +157,7 @@ export class Nodes extends Membership {
     this.core.event(`node ${name}: network reconnected`);
     if (node.power === 'on')
       this.#later(name, TIMES.heal, () => {
-        if (node.network !== 'up' || !node.corosync) return;
+        if (!connected(node)) return;
         this.#setMember(node, true);
         if (node.reporting) node.silentSince = null;
       });

@@ -209,6 +209,21 @@ test('autostart uses the configs as they are at that moment', async () => {
   assert.deepEqual(bench.runs(), ['pve1/101', 'pve3/103']);
 });
 
+test('a node whose network returns stays offline until its corosync link does too', async () => {
+  const bench = new Bench();
+  const isOnline = async () =>
+    list(await bench.data('pve2', 'GET', '/cluster/status')).find(({ name }) => name === 'pve1')?.['online'];
+  bench.lab.link('pve1', false);
+  bench.lab.cut('pve1');
+  await bench.clock.advance(30_000);
+  bench.lab.mendNetwork('pve1');
+  await bench.clock.advance(30_000);
+  assert.equal(await isOnline(), 0);
+  bench.lab.link('pve1', true);
+  await bench.clock.advance(30_000);
+  assert.equal(await isOnline(), 1);
+});
+
 test('without quorum: stop works, start and restore do not, a booting node has no API and starts nothing', async () => {
   const bench = new Bench();
   bench.lab.kill('pve2');
