@@ -11,6 +11,8 @@ import { mib, poolOf, worldOf, type Guest, type Layout } from './layout.ts';
 const GIB = 2 ** 30;
 const MAX_POLLS = 200;
 const MAX_INITS = 4;
+/** What `init` says about the guests that are protected. */
+const PROMISE = /guests? (?:is|are) ready|now keep each other's backups|no space for /;
 
 type NodeHome = Awaited<ReturnType<typeof nodeHome>>;
 
@@ -111,7 +113,7 @@ export class Home {
     return result;
   }
 
-  /** Runs `init`, and again after the commands that it has printed for a volume. Returns its last output. */
+  /** Runs `init`, and again after the commands that it has printed for a volume. Returns its last promise. */
   async init(round = 1): Promise<string> {
     const replies: Replies = [[/Disable the job/, this.layout.givesUpJob ? 'yes' : 'no'], ...PHONE];
     const { text } = await this.type('init', replies);
@@ -120,7 +122,9 @@ export class Home {
     if (smallerJob !== undefined) {
       assert.ok((this.jobChanges += 1) < 2 * MAX_INITS, `init keeps asking for a smaller job: ${text}`);
       await runJobCommands(this.stage, smallerJob);
-      return this.init(round);
+      const later = await this.init(round);
+      // An `init` that changes only the number of archives leaves the earlier promise as it is.
+      return PROMISE.test(later) ? later : text;
     }
     const volumes = [...lastPlan.matchAll(/run this on (pve\d), .*?(lvcreate|lvextend) .*?-[VL] \+?(\d+)G/g)];
     assert.ok(volumes.length === 0 || round < MAX_INITS, `init keeps asking for volumes: ${text}`);
