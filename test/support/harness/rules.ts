@@ -285,9 +285,12 @@ export class Rules {
    * node failure or an operator has stopped it.
    */
   harm(): void {
-    for (const [name, { copy, end }] of this.#last)
+    for (const [name, { copy, end }] of this.#last) {
+      // Such a restore is a second copy under another name. owner-rules.ts judges whether it may be stopped.
+      if (name === 'connected' && this.owner.lookalikes.has(copy.vmid)) continue;
       if (end !== null && HARM.test(end) && !this.#keptOff.has(name))
         this.#break(`11: ${name} has been down since ${placeOf(copy)} stopped (${end})`);
+    }
     assert.deepEqual(this.broken, [], 'a working guest was harmed');
   }
 
