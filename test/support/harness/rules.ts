@@ -285,12 +285,9 @@ export class Rules {
    * node failure or an operator has stopped it.
    */
   harm(): void {
-    for (const [name, { copy, end }] of this.#last) {
-      // Such a restore is a second copy under another name. owner-rules.ts judges whether it may be stopped.
-      if (name === 'connected' && this.owner.lookalikes.has(copy.vmid)) continue;
+    for (const [name, { copy, end }] of this.#last)
       if (end !== null && HARM.test(end) && !this.#keptOff.has(name))
         this.#break(`11: ${name} has been down since ${placeOf(copy)} stopped (${end})`);
-    }
     assert.deepEqual(this.broken, [], 'a working guest was harmed');
   }
 
@@ -330,6 +327,11 @@ export class Rules {
     for (const [name, one] of this.#last) {
       if (one.end !== null || running.some(({ hostname }) => hostname === name)) continue;
       const { node, vmid } = one.copy;
+      // A lookalike is a copy under another name, so its end harms nothing while the guest runs.
+      if (this.owner.lookalikes.has(vmid) && running.some(({ mac }) => mac === one.copy.mac)) {
+        this.#last.delete(name);
+        continue;
+      }
       const about = [`${node}: CT ${vmid} (`, `${node}: VM ${vmid} (`, `node ${node}: `];
       const { events } = this.#labs.of(node);
       one.end =

@@ -11,8 +11,8 @@ import { mib, poolOf, worldOf, type Guest, type Layout } from './layout.ts';
 const GIB = 2 ** 30;
 const MAX_POLLS = 200;
 const MAX_INITS = 4;
-/** What `init` says about the guests that are protected. */
-const PROMISE = /guests? (?:is|are) ready|now keep each other's backups|no space for /;
+/** The output of an `init` that changes only the number of archives, and so leaves the earlier promise as it is. */
+const MORE_ARCHIVES = /^The nodes keep only [^?]*\? The changes are made\./;
 
 type NodeHome = Awaited<ReturnType<typeof nodeHome>>;
 
@@ -123,8 +123,7 @@ export class Home {
       assert.ok((this.jobChanges += 1) < 2 * MAX_INITS, `init keeps asking for a smaller job: ${text}`);
       await runJobCommands(this.stage, smallerJob);
       const later = await this.init(round);
-      // An `init` that changes only the number of archives leaves the earlier promise as it is.
-      return PROMISE.test(later) ? later : text;
+      return MORE_ARCHIVES.test(later) ? text : later;
     }
     const volumes = [...lastPlan.matchAll(/run this on (pve\d), .*?(lvcreate|lvextend) .*?-[VL] \+?(\d+)G/g)];
     assert.ok(volumes.length === 0 || round < MAX_INITS, `init keeps asking for volumes: ${text}`);
