@@ -7,7 +7,7 @@ import { MARKER_PREFIX } from '../../../lib/model/cluster/boot-hold.ts';
 import type { LocalNode } from '../../../lib/model/cluster/local-node.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { clusterOf, type Play } from './cluster.ts';
-import { olderCluster, skip, withPrevious, type Upgrading } from './upgrading.ts';
+import { NEW, OLD, olderCluster, skip, withPrevious, type Upgrading } from './upgrading.ts';
 
 const POWER_CUT = ['sync pve1', 'sync pve2', 'kill pve1', 'kill pve2', 'wait 2m'];
 const FAILED_OVER = [
@@ -41,7 +41,7 @@ describe('an upgraded node that boots alone', { skip }, () => {
   test('starts its guests and takes over once the witness has cleared it', async (t) => {
     const { play, format } = await halfUpgraded(t);
     await play(...POWER_CUT, 'revive pve1', 2, 'expect running web on pve1', 3);
-    assert.equal(format('pve1'), 2);
+    assert.equal(format('pve1'), NEW);
     await play('as pve1', 'answer yes', 'run failover --node pve2', 'expect running db on pve1');
   });
 
@@ -54,9 +54,9 @@ describe('an upgraded node that boots alone', { skip }, () => {
       const { play, format, titles } = await halfUpgraded(t);
       await play(...POWER_CUT, 'unmount nas', 'revive pve1', 8, 'expect nothing runs of web');
       await play('as pve1', 'run pause', 'expect exit 4', 'expect said /has not taken over/');
-      assert.deepEqual([format('pve1'), titles()], [1, ['pve1 does not start its guests']]);
+      assert.deepEqual([format('pve1'), titles()], [OLD, ['pve1 does not start its guests']]);
       await play(...steps, 2, 'expect running web on pve1');
-      assert.equal(format('pve1'), 2);
+      assert.equal(format('pve1'), NEW);
     });
 
   test('without a QDevice, takes over with the confirmation that gives it quorum', async (t) => {
@@ -72,7 +72,7 @@ describe('an upgraded node that boots alone', { skip }, () => {
       'run failover --node pve2',
     );
     await play('expect running db on pve1', 2, 'expect running web on pve1');
-    assert.equal(format('pve1'), 2);
+    assert.equal(format('pve1'), NEW);
   });
 
   test('keeps the format if it has missed a failover, so that the older node repairs the configs', async (t) => {
@@ -82,26 +82,26 @@ describe('an upgraded node that boots alone', { skip }, () => {
     const alert = news().at(-1);
     assert.deepEqual(
       [format('pve1'), alert?.title, markers(cluster)],
-      [1, 'pve1 has missed a failover', ['pve1']],
+      [OLD, 'pve1 has missed a failover', ['pve1']],
     );
     // More writes make this database the one that wins.
     await play('wait 5h', 'revive pve2', 6, ...REPAIRED);
-    assert.deepEqual([format('pve1'), markers(cluster), play.stage.lab.violations], [1, [], []]);
+    assert.deepEqual([format('pve1'), markers(cluster), play.stage.lab.violations], [OLD, [], []]);
   });
 
   test('also asks the witness if its hold has ended without ProxWarden', async (t) => {
     const { play, format } = await halfUpgraded(t);
     await play(...OUTDATED.slice(0, -1), 'wait 5m', 'expect running web on pve1', 4);
-    assert.equal(format('pve1'), 1);
+    assert.equal(format('pve1'), OLD);
   });
 
   test('asks the owner if its guests have started without a witness, and leaves their onboot alone', async (t) => {
     const { play, format, titles } = await halfUpgraded(t);
     await play(...POWER_CUT, 'unmount nas', 'revive pve1', 'wait 5m', 'expect running web on pve1', 4);
-    assert.equal(format('pve1'), 1);
+    assert.equal(format('pve1'), OLD);
     assert.deepEqual(titles(), ['web is not protected']);
     await play('as pve1', 'run reconcile --end-hold', 'expect exit 0', 2, 'expect onboot 101 on');
-    assert.equal(format('pve1'), 2);
+    assert.equal(format('pve1'), NEW);
   });
 
   test('takes over after a missed failover if the owner gives the other node up', async (t) => {
@@ -114,7 +114,7 @@ describe('an upgraded node that boots alone', { skip }, () => {
       4,
       'expect nothing runs of web',
     );
-    assert.equal(format('pve1'), 2);
+    assert.equal(format('pve1'), NEW);
     assert.equal(play.stage.machines.state('pve1').needs['container web']?.wasUrgent, true);
   });
 });
@@ -128,7 +128,7 @@ describe('the marker rule during an upgrade', { skip }, () => {
     await play('revive pve2', 'mend pve1', 'wait 90s', 'expect nothing runs of db');
     assert.deepEqual(markers(cluster), ['pve2']);
     await play('cron on pve1', 'join', 'join');
-    assert.deepEqual([format('pve1'), markers(cluster)], [1, []]);
+    assert.deepEqual([format('pve1'), markers(cluster)], [OLD, []]);
     await play(2, 'expect running db on pve2');
   });
 
@@ -137,7 +137,7 @@ describe('the marker rule during an upgrade', { skip }, () => {
     const { play, format } = cluster;
     await play(...FAILED_OVER, 'sync pve2', 'kill pve2', 'wait 2m', 'revive pve2', 'revive pve1', 3);
     await play(...REPAIRED, 'expect running db on pve2');
-    assert.deepEqual([format('pve1'), markers(cluster)], [1, []]);
+    assert.deepEqual([format('pve1'), markers(cluster)], [OLD, []]);
   });
 
   test('a node that has taken over repairs its failover, if the database of the older node wins', async (t) => {
@@ -163,7 +163,7 @@ describe('the marker rule during an upgrade', { skip }, () => {
       5,
     );
     await play('expect running db on pve1', 'expect onboot 102 off', 'expect no data destroyed');
-    assert.equal(format('pve1'), 2);
+    assert.equal(format('pve1'), NEW);
   });
 
   test('a hold that waits for an older node advises its upgrade, which ends it', async (t) => {
@@ -200,8 +200,7 @@ describe('a hold and a program of different releases', { skip }, () => {
       return program({ ...start, runtime: { ...start.runtime, localNode: { ...localNode, isHolding } } });
     };
   }
-  const withOlderProgram = (stage: Stage): void =>
-    void withPrevious(stage, ['pve1', 'pve2'], { hasNewHold: true });
+  const withOlderProgram = (stage: Stage): void => void withPrevious(stage, ['pve1', 'pve2']);
 
   /** Both have just booted. The database of pve1 has won, which lacks the failover of web. */
   async function bothRanAlone(t: TestContext, prepare: (stage: Stage) => void): Promise<Play> {
@@ -228,13 +227,20 @@ describe('a hold and a program of different releases', { skip }, () => {
     return play;
   }
 
-  for (const [mix, prepare, afterTwoMinutes] of [
-    ['the new hold with the previous program', withOlderProgram, 'expect nothing runs of web'],
-    ['the previous hold with the new program', withOlderHold, 'expect running web on pve1'],
+  for (const [mix, prepare] of [
+    ['the new hold with the previous program', withOlderProgram],
+    ['the hold of 0.11.0 with the new program', withOlderHold],
   ] as const) {
     test(`${mix} starts the guests of a node that boots alone`, async (t) => {
       const play = await clusterOf(t, 2, { world: { qdevice: true }, prepare });
-      await play(...POWER_CUT, 'revive pve1', 2, afterTwoMinutes, 3, 'expect running web on pve1');
+      await play(
+        ...POWER_CUT,
+        'revive pve1',
+        2,
+        'expect running web on pve1',
+        3,
+        'expect running web on pve1',
+      );
     });
 
     test(`${mix} waits for the repair after both nodes have run alone`, async (t) => {
@@ -245,7 +251,7 @@ describe('a hold and a program of different releases', { skip }, () => {
   }
 
   // 0.11.0 does not recognize the new hold, and removes its marker after 150 s. So a downgrade replaces the hold.
-  test('the previous hold with the new program keeps waiting for a peer that does not poll', async (t) => {
+  test('the hold of 0.11.0 with the new program keeps waiting for a peer that does not poll', async (t) => {
     const play = await bothRanAlone(t, withOlderHold);
     await play('cron on pve1, 5 times', 'join', 'join', 'expect nothing runs of web');
     await play('expect mail /pve1 does not start its guests/', 3, ...REPAIRED);

@@ -1,14 +1,14 @@
 /** Upgrades from the previous release with watchdogs, in a mutual pair and during an operation, and the way back. */
 
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { playHome, AUTOMATIC } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { perform } from '../../support/harness/steps.ts';
 import { stageOf } from '../../support/reads/play.ts';
-import { olderCluster, skip, withPrevious } from './upgrading.ts';
+import { OLD, olderCluster, skip, withPrevious } from './upgrading.ts';
 
 describe('with watchdogs', { skip }, () => {
   const service = (minutes: number): string[] => [
@@ -107,12 +107,10 @@ describe('on a single host', { skip }, () => {
         'expect 1 calls of /POST .nodes.pve2.lxc /',
       ]));
 
-  /** The steps of the changelog. */
+  /** The steps of the manual. */
   function goBack(stage: Stage): void {
     const dir = stage.stateOf('a');
-    renameSync(join(dir, 'state.format-1.json'), join(dir, 'state.json'));
-    for (const path of readdirSync(join(dir, 'operations')).map((name) => join(dir, 'operations', name)))
-      if (readFileSync(path, 'utf8').includes('"version": 3')) rmSync(path);
+    renameSync(join(dir, `state.format-${OLD}.json`), join(dir, 'state.json'));
     older.add('a');
   }
 

@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import * as z from 'zod';
+import { STATE_FORMAT } from '../../../lib/model/state/release.ts';
 import { buildPreviousRelease, PREVIOUS, runReleaseOn } from '../../support/harness/previous-release.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { SHOW } from '../../support/switches.ts';
@@ -13,6 +14,9 @@ import { clusterOf, PHONE, type Play } from './cluster.ts';
 const release = await buildPreviousRelease();
 export const skip =
   release === null && `this clone lacks commit ${PREVIOUS.commit}; run \`git fetch --unshallow\``;
+
+/** The formats of the state before and after the upgrade. */
+export const [OLD, NEW] = [PREVIOUS.format, STATE_FORMAT];
 
 export interface Upgrading {
   readonly play: Play;
@@ -29,12 +33,8 @@ interface Message {
 }
 
 /** Returns the hosts that still run the previous release. */
-export function withPrevious(
-  stage: Stage,
-  hosts: readonly string[],
-  options?: Parameters<typeof runReleaseOn>[3],
-): Set<string> {
-  return runReleaseOn(stage, hosts, release ?? assert.fail(), options);
+export function withPrevious(stage: Stage, hosts: readonly string[]): Set<string> {
+  return runReleaseOn(stage, hosts, release ?? assert.fail());
 }
 
 /** What the phone has received since the last call. */
@@ -61,7 +61,7 @@ export async function olderCluster(
     ...options,
   });
   const { stage } = play;
-  assert.equal(formatOn(stage, 'pve1'), 1);
+  assert.equal(formatOn(stage, 'pve1'), OLD);
   newsOn(stage);
   return {
     play,
