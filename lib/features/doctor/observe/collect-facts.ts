@@ -2,6 +2,7 @@
 
 import { withStorageNodes } from '../../../decide/backups/job-coverage.ts';
 import { readPlugSettings } from '../../../fence/power-on-state.ts';
+import { readSecretHosts } from '../../../inventory/notify-hosts.ts';
 import { verifiedHosts } from '../../../inventory/verified-hosts.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 import { withReadings, withViews } from '../../../model/cluster/reading.ts';
@@ -16,6 +17,7 @@ import { withGuestProbes, type GuestProbeApi } from '../../../observe/checks/gue
 import { clusterView } from '../../../observe/cluster/view.ts';
 import { readFences } from '../../../observe/nodes/fences.ts';
 import { observe } from '../../../observe/observe.ts';
+import { readRoutes } from '../../../observe/routes.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
@@ -27,8 +29,7 @@ import { backupDirectories } from './backup-directories.ts';
 import { tryReadCertificate } from './certificate.ts';
 import { readGaps, sparingStorages } from './failed-reads.ts';
 import { readHeldLocks } from './held-locks.ts';
-import { readRoutes, readRunningGuests } from './network.ts';
-import { readSecretHosts } from './notify-hosts.ts';
+import { readRunningGuests } from './network.ts';
 import { withFreshPairChecks } from './pair-checks.ts';
 import { readQdeviceByNode, summarizeQdevice } from './qdevice.ts';
 import { readReplication } from './replication.ts';

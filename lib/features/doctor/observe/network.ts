@@ -1,47 +1,18 @@
-/** Reads the data that locates a failover's dependencies: the routes to them, and all running guests' addresses. */
+/** Reads the addresses of running guests, which locate a failover's dependencies. */
 
 import pLimit from 'p-limit';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import type { ClusterView, GuestDetail, GuestView } from '../../../model/cluster/observation.ts';
 import { roleInView } from '../../../model/copies/guest-role.ts';
-import type { HostRoute, Runtime } from '../../../model/runtime.ts';
+import type { Runtime } from '../../../model/runtime.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import type { CallOptions } from '../../../pve/http/transport.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { counted } from '../../../util/text.ts';
-import { ANY_INTERNET_HOST } from '../decide/dependencies/dependencies.ts';
 import { identityOf, locate } from '../decide/dependencies/locate.ts';
 import type { Machine } from '../decide/facts.ts';
 
 const MAX_PARALLEL_REQUESTS = 8;
-
-/** The routes to these hosts, and to the name servers and gateways that those routes need. */
-export async function readRoutes(
-  hosts: readonly string[],
-  runtime: Pick<Runtime, 'route'>,
-): Promise<Record<string, HostRoute>> {
-  const routes = new Map<string, HostRoute>();
-  const visited = new Set(['']);
-  const visit = async (host: string): Promise<void> => {
-    if (visited.has(host)) return;
-    visited.add(host);
-    const route = await (host === ANY_INTERNET_HOST ? routeToInternet(runtime) : runtime.route?.(host));
-    if (route === undefined) return;
-    routes.set(host, route);
-    await Promise.all([...route.nameServers, route.gateway ?? ''].map(visit));
-  };
-  await Promise.all(hosts.map(visit));
-  return Object.fromEntries(routes);
-}
-
-/** Any public address has that route. Nothing is sent to it. */
-async function routeToInternet(runtime: Pick<Runtime, 'route'>): Promise<HostRoute | undefined> {
-  const [byName, byAddress] = await Promise.all([
-    runtime.route?.(ANY_INTERNET_HOST),
-    runtime.route?.('203.0.113.1'),
-  ]);
-  return byAddress && { ...byAddress, nameServers: byName?.nameServers ?? [] };
-}
 
 /** The machine in `machines` that has this host name or address; null: no match is known. */
 export async function machineAt<T extends Pick<Machine, 'addresses' | 'macs'>>(

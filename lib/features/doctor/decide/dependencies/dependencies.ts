@@ -3,14 +3,12 @@
 import { isIP } from 'node:net';
 import type { FenceConfig } from '../../../../model/inventory/fence.ts';
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
-import { mainTargets, type NotifyChannel } from '../../../../model/inventory/notify.ts';
+import { hostOfChannel } from '../../../../model/inventory/notify-host.ts';
+import { mainTargets } from '../../../../model/inventory/notify.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
 import { getOwn } from '../../../../util/lists.ts';
 import { hostIn } from '../../../../util/url.ts';
 import type { ClusterFacts } from '../facts.ts';
-
-/** Stands for the targets of Proxmox VE, which are assumed to need the name server and the gateway. */
-export const ANY_INTERNET_HOST = 'internet.invalid';
 
 export interface Dependency {
   readonly kind:
@@ -100,27 +98,5 @@ export function hostsOfFence(fence: FenceConfig): string[] {
     case 'ssh':
     case 'manual':
       return [];
-  }
-}
-
-/** Null: the host is not known. */
-function hostOfChannel(via: NotifyChannel): string | null {
-  switch (via.kind) {
-    case 'email':
-      return via.server.host;
-    case 'gotify':
-    case 'telegram':
-      return hostIn(via.url);
-    case 'ntfy':
-    case 'webhook':
-      return via.url.kind === 'url' ? hostIn(via.url.url) : null;
-    case 'slack':
-      return 'slack.com';
-    case 'discord':
-      return 'discord.com';
-    case 'proxmox':
-      return ANY_INTERNET_HOST;
-    case 'exec':
-      return null;
   }
 }

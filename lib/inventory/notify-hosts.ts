@@ -1,10 +1,10 @@
 /** Reads the hosts of the notification targets whose URL is a secret. Only the host leaves this file. */
 
-import { readSecret } from '../../../inventory/secrets.ts';
-import type { NotifyConfig } from '../../../model/inventory/notify.ts';
-import type { Runtime } from '../../../model/runtime.ts';
-import { InputError } from '../../../util/errors.ts';
-import { hostIn } from '../../../util/url.ts';
+import type { NotifyConfig } from '../model/inventory/notify.ts';
+import type { Runtime } from '../model/runtime.ts';
+import { InputError } from '../util/errors.ts';
+import { hostIn } from '../util/url.ts';
+import { readSecret } from './secrets.ts';
 
 /** By the target's name. A target whose secret can't be read is missing, and is reported as not verified. */
 export function readSecretHosts(
