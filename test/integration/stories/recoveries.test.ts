@@ -62,3 +62,61 @@ for (const [what, steps] of [
 ] as const)
   test(`the service starts no further guest after ${what}`, () =>
     playHome(home(MANUAL), [...killed(REQUEST), ...steps, 'cron 4', 'expect copies g105 1']));
+
+const ALL = ['web', ...OTHERS.map((id) => `g${id}`)];
+const NAMED = `run failover ${ALL.join(' ')} --confirm-off pve1`;
+const recovered = ALL.map((name) => `expect running ${name} on pve2`);
+
+for (const [suspension, request] of [
+  ['maintenance --node pve1 --for 2h', REQUEST],
+  ['maintenance g105 --for 2h', NAMED],
+  ['pause', `${REQUEST} --despite-pause`],
+] as const) {
+  test(`\`${suspension}\` before a request cancels no queued guest`, () =>
+    playHome(home(MANUAL), [
+      'cron',
+      `run ${suspension}`,
+      'kill pve1',
+      'cron 4',
+      request,
+      'expect exit 0',
+      ...recovered,
+    ]));
+
+  test(`the service finishes a recovery that was requested after \`${suspension}\``, () =>
+    playHome(home(MANUAL), [
+      ...killed(request).toSpliced(1, 0, `run ${suspension}`),
+      'cron 8 --detach',
+      'join',
+      ...recovered,
+    ]));
+
+  // A failed node's maintenance cannot start.
+  if (suspension.includes('--node')) continue;
+
+  test(`\`${suspension}\` after a request cancels a guest that has no journal yet`, () =>
+    playHome(home(MANUAL), [
+      'cron',
+      'kill pve1',
+      'cron 4',
+      `after /POST .nodes.pve2.lxc /: run ${suspension} &`,
+      request,
+      'join',
+      'expect running web on pve2',
+      'cron 3',
+      'expect copies g105 1',
+    ]));
+
+  test(`the service does not finish a recovery that was requested before \`${suspension}\``, () =>
+    playHome(home(MANUAL), [...killed(request), `run ${suspension}`, 'cron 8', 'expect copies g105 1']));
+}
+
+test('a maintenance of their node cancels none of several planned moves', () =>
+  playHome(home(), [
+    'cron',
+    'run maintenance --node pve1 --for 2h',
+    'wait 1m',
+    'run failover web g102 g103 --planned',
+    'expect exit 0',
+    ...recovered.slice(0, 3),
+  ]));
