@@ -4,7 +4,7 @@ import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
 import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import type { ClusterView, NodeView, Observation } from '../../model/cluster/observation.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
-import { isLater, MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import { isLater, isSetBack, MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { State } from '../../model/state/state.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { wasShutDownManually } from './shutdown.ts';
@@ -97,6 +97,8 @@ export function recordSignOfLife(
 ): void {
   const [place, silence] = [nodeKey(node), silenceOf(state, node)];
   if (!isLater(state.lastSeenOnline[place], at, now)) state.lastSeenOnline[place] = at;
+  // A clock that is ahead has dated it, so it would become valid later.
+  if (isSetBack(state.fenceConfirmed[place]?.at, now)) delete state.fenceConfirmed[place];
   if (at > (state.fenced[place]?.offAt ?? Infinity) + MEMBERSHIP_LAG_MS) delete state.fenced[place]?.offAt;
   if (silence === undefined) return;
   if (!isLate && !isLater(silence.at, at, now)) {

@@ -2,7 +2,6 @@
 
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import { idOf } from '../../../model/owner-step.ts';
-import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
 import { sentOf } from '../../../model/state/need.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { claimsOf } from '../facts/items.ts';
@@ -28,8 +27,7 @@ export function compare(
   target: NotifyTarget,
   progress: Progress,
 ): Comparison {
-  const stored = sentElsewhere(incident, guest, target, progress) ?? getOwn(incident.sent, target.name);
-  const last = stored && notAfter(stored, progress.now);
+  const last = sentElsewhere(incident, guest, target, progress) ?? getOwn(incident.sent, target.name);
   const standing = standingOf(incident, guest, progress);
   // The other targets have had each event already.
   const hasEvent = standing.asking !== undefined && roleOf(standing.asking) === 'event';
@@ -40,13 +38,6 @@ export function compare(
     hasNodeReturned: (getOwn(progress.state.lastSeenOnline, last?.step?.node ?? '') ?? 0) > (last?.at ?? 0),
     now: progress.now,
   };
-}
-
-/** After the clock was set back, the message counts as just sent. */
-function notAfter(sent: Sent, now: number): Sent {
-  const aheadMs = sent.at - now;
-  if (aheadMs <= MAX_CLOCK_SKEW_MS) return sent;
-  return { ...sent, at: now, until: sent.until === undefined ? undefined : sent.until - aheadMs };
 }
 
 /**

@@ -20,6 +20,7 @@ import type { Progress } from '../facts/progress.ts';
 import { guestsOf, type Incidents } from '../incidents/incident.ts';
 import { applyFindings, type Findings } from '../incidents/standing.ts';
 import { bundle } from './bundling.ts';
+import { correctFutureTimes } from './future-times.ts';
 import { addNotices, Outbox, queueNews, type OutboxEntry } from './queue.ts';
 import { isRationed, withSent } from './rationing.ts';
 
@@ -101,6 +102,8 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
     waiting: () => read().waiting,
     incidents: () => read().incidents,
     review(findings, targets, progress) {
+      const correct = (outbox: Outbox): void => correctFutureTimes(outbox, clock.now());
+      if (wouldChange(correct)) change(correct);
       if (findings.asking.length === 0 && Object.keys(read().incidents).length === 0) return;
       const update = (outbox: Outbox): void => {
         const present = progress();

@@ -5,6 +5,7 @@ import { expectedArrivals } from '../../../decide/times/forecast.ts';
 import { nodeKey, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { kindOf } from '../../../model/conditions.ts';
 import type { Claim } from '../../../model/items.ts';
+import { isLater } from '../../../model/state/clock-skew.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
@@ -135,7 +136,7 @@ function supersedes(newer: Notice, older: Notice): boolean {
 }
 
 /** Whether the question about a failed node is settled, because the node has returned or the failover has begun. */
-function isAnswered(notice: Notice, { state, running }: Progress): boolean {
+function isAnswered(notice: Notice, { state, running, now }: Progress): boolean {
   const { action, container, at } = notice;
   if (action === undefined) return false;
   const moves = [
@@ -145,7 +146,7 @@ function isAnswered(notice: Notice, { state, running }: Progress): boolean {
   return (
     ((state.lastSeenOnline[action.place] ?? 0) > at && !isDownAgain(notice, action.place, state)) ||
     expectedArrivals(running, state).has(container ?? '') ||
-    moves.some(([name, movedAt]) => movedAt > at && name === (container ?? name))
+    moves.some(([name, movedAt]) => isLater(movedAt, at, now) && name === (container ?? name))
   );
 }
 
