@@ -90,9 +90,9 @@ export async function recordOwedBackup(
   { cluster, vmid }: Location,
   has: NonNullable<GuestState['owedBackup']>['has'] | null,
 ): Promise<void> {
-  // With one storage, a backup is owed only after a late copy's failover, and any backup settles it.
+  // With one storage, any backup settles it.
   const isSettled = has === null || (has === 'local' && !hasSeveralStorages(guest));
-  if (!hasSeveralStorages(guest) && state.read().containers[guest.name]?.owedBackup === undefined) return;
+  if (isSettled && state.read().containers[guest.name]?.owedBackup === undefined) return;
   await state.update((s) => {
     const record = s.containers[guest.name];
     const before = record?.owedBackup;
