@@ -1,8 +1,8 @@
-/** The search for `.pxarexclude` in a real shell and Perl, with directories in place of the volumes. */
+/** The search for `.pxarexclude` in a real shell and Perl, with directories or real ext4 images as the volumes. */
 
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { chmodSync, readdirSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { parsePxarexclude } from '../../../lib/shell/pxarexclude.ts';
@@ -14,8 +14,11 @@ package PVE::LXC;
 sub check_running { -e "$ENV{ROOT}/running" }
 sub mountpoint_mount {
   my ($mount, $dir) = @_;
-  $mount->{ro} && system("cp", "-rT", "$ENV{ROOT}/$mount->{volume}", $dir) == 0 or die "cannot mount\n";
+  my $path = mountpoint_mount_path($mount);
+  my @command = -d $path ? ("cp", "-rT") : ("mount", "-o", -b $path ? "ro" : "ro,loop");
+  $mount->{ro} && system(@command, $path, $dir) == 0 or die "cannot mount\n";
 }
+sub mountpoint_mount_path { $ENV{VOLUME} // "$ENV{ROOT}/$_[0]{volume}" }
 package PVE::LXC::Config;
 sub lock_config { $_[2]->() }
 sub load_config { {} }
@@ -32,20 +35,22 @@ const PROGRAMS = { uname: 'echo pve1', unshare: 'shift; exec "$@"', umount: 'fin
 function search(
   t: TestContext,
   files: Readonly<Record<string, string>>,
+  volume?: string,
 ): [string | null, string | undefined] {
+  const programs = volume === undefined ? PROGRAMS : { uname: PROGRAMS.uname };
   const root = folder(t, {
     'PVE/LXC.pm': LXC,
     'PVE/Cluster.pm': 'package PVE::Cluster; sub cfs_update {} 1;',
     'PVE/Storage.pm': 'package PVE::Storage; sub config { {} } 1;',
     'system/etc/hostname': 'web',
     ...Object.fromEntries(
-      Object.entries(PROGRAMS).map(([name, text]) => [`bin/${name}`, `#!/bin/sh\n${text}\n`]),
+      Object.entries(programs).map(([name, text]) => [`bin/${name}`, `#!/bin/sh\n${text}\n`]),
     ),
     ...files,
   });
-  for (const name of Object.keys(PROGRAMS)) chmodSync(join(root, 'bin', name), 0o755);
+  for (const name of Object.keys(programs)) chmodSync(join(root, 'bin', name), 0o755);
   const before = readdirSync(root);
-  const env = { PATH: `${root}/bin:/usr/bin:/bin`, PERL5LIB: root, ROOT: root, TMPDIR: root };
+  const env = { PATH: `${root}/bin:/usr/bin:/bin`, PERL5LIB: root, ROOT: root, TMPDIR: root, VOLUME: volume };
   const script = scriptOf({ kind: 'find-pxarexclude', vmid: 101 }, 'pve1', '/nonexistent');
   const { stdout } = spawnSync('/bin/sh', ['-c', ...script], { env, encoding: 'utf8' });
   assert.deepEqual(readdirSync(root), before);
@@ -68,3 +73,55 @@ test('an empty file excludes nothing, and other mounts are in no backup anyway',
 test('the search fails for a running container, and for a volume that cannot be mounted', (t) => {
   for (const files of [{ 'data/a': '', running: '' }, {}]) assert.match(search(t, files)[1] ?? '', /^[1-9]/);
 });
+
+const SYSTEM = { PATH: '/usr/bin:/bin:/usr/sbin:/sbin' };
+const CAN_MOUNT =
+  spawnSync('sh', ['-c', 'unshare --mount test -w "$(losetup -f)" && debugfs -V'], { env: SYSTEM }).status ===
+  0;
+
+/**
+ * Creates a volume as Proxmox VE does, with multiple-mount protection. `early` has reached its place on the disk, and
+ * `late` only the journal, when the power is cut. Without `late`, the volume is unmounted cleanly.
+ */
+function volumeAfter(t: TestContext, early: string, late?: string): string {
+  const cwd = folder(t, { 'tree/etc/hostname': 'web', 'mnt/.keep': '' });
+  const script = `(cd tree && ${early}) && mkfs.ext4 -q -O mmp -d tree live.raw 16M && ${
+    late === undefined
+      ? 'mv live.raw disk.raw'
+      : `mount -o loop live.raw mnt && (cd mnt && ${late}) && cp live.raw disk.raw && dumpe2fs -h disk.raw | grep needs_recovery`
+  }`;
+  execFileSync('unshare', ['--mount', 'sh', '-c', script], { cwd, env: SYSTEM, stdio: 'pipe' });
+  return join(cwd, 'disk.raw');
+}
+
+/** A writable block device, as a volume of LVM is. */
+function deviceOf(t: TestContext, image: string): string {
+  const device = execFileSync('losetup', ['--show', '-f', image], { env: SYSTEM, encoding: 'utf8' }).trim();
+  t.after(() => execFileSync('losetup', ['-d', device], { env: SYSTEM }));
+  return device;
+}
+
+const CREATE = 'mkdir srv && echo x > srv/.pxarexclude';
+const OTHER = 'echo x > etc/motd && sync etc/motd';
+
+for (const [what, early, late, found] of [
+  ['a clean volume', CREATE, undefined, 'rootfs:/srv/.pxarexclude'],
+  ['a volume without one after a power cut', 'true', OTHER, null],
+  ['a volume after a power cut', CREATE, OTHER, 'rootfs:/srv/.pxarexclude'],
+  ['a file that only the journal has', 'true', `${CREATE} && sync srv/.pxarexclude`, 'rootfs:.pxarexclude'],
+  [
+    'a file whose size only the journal has',
+    'touch .pxarexclude',
+    'echo x > .pxarexclude && sync .pxarexclude',
+    'rootfs:/.pxarexclude',
+  ],
+] as const)
+  test(`${what} is searched without a write`, { skip: !CAN_MOUNT && 'needs root and loop devices' }, (t) => {
+    const image = volumeAfter(t, early, late);
+    const before = readFileSync(image);
+    assert.deepEqual(search(t, {}, image), [found, '0']);
+    const device = deviceOf(t, image);
+    assert.deepEqual(search(t, {}, device), [found, '0']);
+    assert.ok(readFileSync(device).equals(before));
+    assert.equal(execFileSync('losetup', ['-j', device], { env: SYSTEM, encoding: 'utf8' }), '');
+  });
