@@ -4,10 +4,10 @@ import { createHash } from 'node:crypto';
 import { isMarkedDamaged } from '../../decide/backups/damaged.ts';
 import { isSameLocation } from '../../decide/copies/clusters-and-vmids.ts';
 import { mayChangeData } from '../../decide/leftovers/copy-history.ts';
-import { guestLabel, isTask } from '../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
-import { isSuccessStatus, type TaskListEntry } from '../../pve/replies/guest.ts';
+import { isFailedStart } from '../../pve/replies/never-ran.ts';
 import { orUnknown } from '../../util/errors.ts';
 import { formatMoment } from '../../util/units.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -58,10 +58,7 @@ export async function earlierBackup(
   // The log must reach back to that backup, by the node's own clock.
   if (backup === undefined || tasks?.some(({ startedAt }) => startedAt <= backup.at) !== true) return null;
   const wasUsed = tasks.some(
-    (task) =>
-      (task.endedAt ?? Infinity) >= backup.at &&
-      mayChangeData(task) &&
-      !(isTask(task, 'start') && hasFailed(task)),
+    (task) => (task.endedAt ?? Infinity) >= backup.at && mayChangeData(task) && !isFailedStart(task),
   );
   return wasUsed || (state.read().containers[op.container]?.lastHealthyAt ?? 0) > earlier.createdAt
     ? null
@@ -75,8 +72,4 @@ export function reusedBackupNotes({ op, runtime }: OperationContext, { from }: F
   return [
     `it was restored from the backup of an earlier attempt (${formatMoment(backupAt, runtime.clock.now())}), so any files that you have edited since are only in ${guestLabel(from)} on ${from.node}`,
   ];
-}
-
-function hasFailed({ exitstatus }: TaskListEntry): boolean {
-  return exitstatus !== null && !isSuccessStatus(exitstatus);
 }

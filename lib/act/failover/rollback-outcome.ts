@@ -4,7 +4,8 @@ import { attemptNumber, stopAttemptsAdvice } from '../../decide/brakes/failure-p
 import { repairOf } from '../../decide/brakes/repair.ts';
 import { repairAdvice, TRIES_BEFORE_ALERT } from '../../decide/gates/retry.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
-import type { FailoverAction } from '../../model/decision.ts';
+import type { Copy, FailoverAction } from '../../model/decision.ts';
+import type { Operation } from '../../model/operation.ts';
 import { stepsAt, isRollbackOfFailure } from '../../model/phase.ts';
 import { hintOf, nextStep } from '../../model/remedy.ts';
 import { stepLabel } from '../../model/step-names.ts';
@@ -46,7 +47,11 @@ export function revertedOutcome(
   const isBack =
     op.data.weStopped &&
     (hasStopped || op.steps.some(({ name, task }) => name === 'undo: source' && task !== null));
-  const text = `${messageOf(cause)}${isBack ? `; ${guestLabel(from)} is running on ${from.node} again` : ''}`;
+  const text = [
+    messageOf(cause),
+    ...(isBack ? [`${guestLabel(from)} is running on ${from.node} again`] : []),
+    ...keptDataNotes(op, from),
+  ].join('; ');
   // A copy whose node failed is no evidence that the checks are wrong.
   const unverified = stepsAt(op, 'verify').filter(({ status }) => status === 'failed');
   if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)
@@ -59,6 +64,16 @@ export function revertedOutcome(
     return failedOutcome(context, 'source', text, next);
   if (cause instanceof ActionRequiredError) return failedOutcome(context, 'source', text);
   return { status: 'cancelled', text, ...nextStep(hintOf(cause) ?? adviceIfRepeated(context, action)) };
+}
+
+/** Clients may have written to a copy before it was withdrawn, and the source lacks that. */
+function keptDataNotes(op: Operation, { type }: Copy): string[] {
+  const notes = stepsAt(op, 'start').flatMap(({ status, task }) =>
+    task?.upid != null && (status === 'done' || task.ran === true) && op.data.started.includes(task.vmid)
+      ? `${guestLabel({ type, vmid: task.vmid })} on ${task.node} may have run, and keeps any data that it has written`
+      : [],
+  );
+  return [...new Set(notes)];
 }
 
 /** Returns advice for the owner once a move from an online node has failed: a manual one, or an automatic one repeatedly. */

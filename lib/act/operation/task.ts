@@ -32,6 +32,7 @@ import { progressOf } from './progress.ts';
 import { pollForEffect } from './read-back.ts';
 import { withReserveWatch } from './reserve-watch.ts';
 import { waitForRoutineBackup } from './routine-backup.ts';
+import { hasStartedAnyway } from './started-anyway.ts';
 import { quorateApi, type OperationContext } from './steps.ts';
 
 export interface TaskRequest {
@@ -104,6 +105,7 @@ async function runTaskOnce(
   try {
     await retryWhileConfigLocked(context, request, run);
   } catch (error) {
+    if (await hasStartedAnyway(context, record, request, error)) return;
     if (refused === null || !isAlreadyExists(error)) throw error;
     // The request of the refused restore has created a config. Only its task proves that this is our own leftover.
     record.task = refused;

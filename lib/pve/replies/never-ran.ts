@@ -7,6 +7,8 @@ import { isSuccessStatus, tasksSinceRestore, type TaskListEntry } from './guest.
 
 /** A start that ends in one of these ways may have run the guest. */
 const UNCLEAR_END = /unexpected status|unable to read|interrupt|time(?:d )?out|already running|^unknown$|^$/i;
+/** Proxmox VE looks for a container's process after it has started it. Without `lxc-monitord`, that may be too early. */
+const PROCESS_NOT_FOUND = /unable to get PID|failed to open pidfd|stopped during access/;
 /** The node's clock may be ahead of the one that dated the line. */
 const CLOCK_SLACK_MS = 60_000;
 
@@ -31,8 +33,18 @@ export function neverRanFrom(line: Lineage | null, tasks: readonly TaskListEntry
   return later.every(isFailedStart) ? { failedStarts: later.length } : undefined;
 }
 
-function isFailedStart(task: TaskListEntry): boolean {
+/** Whether the task is a start that has certainly not run its guest. */
+export function isFailedStart(task: TaskListEntry): boolean {
+  const status = task.exitstatus ?? '';
   return (
-    isTask(task, 'start') && !isSuccessStatus(task.exitstatus) && !UNCLEAR_END.test(task.exitstatus ?? '')
+    isTask(task, 'start') &&
+    !isSuccessStatus(status) &&
+    !UNCLEAR_END.test(status) &&
+    !hasFailedAfterStart(status)
   );
+}
+
+/** Whether a start with this error may have left its container running. */
+export function hasFailedAfterStart(error: string): boolean {
+  return PROCESS_NOT_FOUND.test(error);
 }

@@ -23,16 +23,18 @@ interface Failing {
   readonly vmid: number;
   readonly node: string;
   readonly error: string;
+  readonly isAfterWork: boolean;
   readonly fire: () => void;
 }
 
 const faults = new WeakMap<Stage, Failing[]>();
 
 /** The copies of a guest have the same last digits. */
-export function failTasks(stage: Stage, verb = '', vmid = '', node = '', error = ''): void {
+export function failTasks(stage: Stage, verb = '', vmid = '', node = '', how = ''): void {
+  const [, runs, error = ''] = /^(runs, and )?fails with (.+)/.exec(how) ?? [];
   const added = (): Failing => {
     const fire = arm(`each ${verb} of ${vmid}${node === '' ? '' : ` on ${node}`} fails`);
-    return { verb, vmid: Number(vmid), node, error, fire };
+    return { verb, vmid: Number(vmid), node, error, isAfterWork: runs !== undefined, fire };
   };
   const all = verb === '' ? [] : [...(faults.get(stage) ?? []), added()];
   faults.set(stage, all);

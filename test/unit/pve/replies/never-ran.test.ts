@@ -36,6 +36,7 @@ test('only failed starts and backups may follow the restore of a copy that never
   const starts = ['OK', 'WARNINGS: 1', 'RUNNING', 'unexpected status', 'got timeout', 'received interrupt'];
   for (const entry of [
     ...starts.map((status) => `vzstart: ${status}`),
+    'vzstart: unable to get PID for CT 1101 (not running?)',
     'vzstop: OK',
     'vzmount: OK',
     'vzmigrate: OK',
