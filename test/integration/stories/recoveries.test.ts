@@ -111,6 +111,18 @@ for (const [suspension, request] of [
     playHome(home(MANUAL), [...killed(request), `run ${suspension}`, 'cron 8', 'expect copies g105 1']));
 }
 
+test('a pause after the clock was set back still cancels the queued guests', () =>
+  playHome(home('nodes: $plugs'), [
+    'cron',
+    'kill pve1',
+    'cron 4',
+    'after /POST .nodes.pve2.lxc /: clock -20m',
+    'after /POST .*1000101.status.start/: run pause &',
+    'run failover --node pve1',
+    'join',
+    'expect copies g105 1',
+  ]));
+
 test('a maintenance of their node cancels none of several planned moves', () =>
   playHome(home(), [
     'cron',
