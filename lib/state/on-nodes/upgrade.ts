@@ -2,6 +2,7 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { STATE_FORMAT } from '../../model/state/release.ts';
 import type { State } from '../../model/state/state.ts';
 import { UpgradeWait } from '../../model/state/upgrade-wait.ts';
 import { UPGRADED_PREFIX } from '../directory/conversion.ts';
@@ -10,9 +11,12 @@ import { installedNodes, lastPollOn } from '../installed-nodes.ts';
 
 type Polls = Pick<State, 'runners'>;
 
-/** The marker contains the time of the node's last poll, so any later poll of the older release voids it. */
+/**
+ * The marker contains the time of the node's last poll, so any later poll of the older release voids it. Its format tells
+ * it from that of a node that still waits in an earlier upgrade.
+ */
 function markerText(state: Polls, node: string): string {
-  return `${lastPollOn(state, node)}\n`;
+  return `${lastPollOn(state, node)} ${STATE_FORMAT}\n`;
 }
 
 /** The installed nodes that have been upgraded, although the state in `dir` still has the earlier format. */
