@@ -3,6 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { loadInventory } from '../../../lib/inventory/load.ts';
+import type { Inventory } from '../../../lib/model/inventory/inventory.ts';
 import { ADDRESSES, worldFor } from '../../faults/random/default-setup/setups.ts';
 import { atTerminal } from '../../faults/random/default-setup/terminal.ts';
 import { password } from '../../secrets.ts';
@@ -41,13 +42,13 @@ function owner(t: TestContext, network: Partial<WorldFile>) {
 
 test('the default target counts only once it is tested, and until then init asks again', async (t) => {
   const { run, init, inventory } = owner(t, { router: 'web', names: { [HOST]: '203.0.113.7' } });
-  assert.match(await run(init), /may not reach you.*A failure of pve1 would be silent.*add a heartbeat/);
+  assert.match(await run(init), /may not reach you.*A failure of pve1 would be silent.*Add a heartbeat/);
   assert.match(await run('status'), /may not reach you/);
   assert.match(await run('status --json'), /"warnings": \[ "Alerts go only/);
   await run('notify test', [/reached you/, 'yes']);
   assert.doesNotMatch(await run('status'), /alert/);
   await run('notify test', [/reached you/, 'no']);
-  assert.match(await run('init', ...MAIL), /would be silent.*add a heartbeat/);
+  assert.match(await run('init', ...MAIL), /would be silent.*Add a heartbeat/);
   assert.deepEqual(
     inventory()
       .notify.to.map(({ name }) => name)
@@ -96,3 +97,49 @@ for (const [guest, network, heartbeat] of [
     assert.equal(inventory().heartbeat?.kind, heartbeat);
     assert.match(output, /guests are ready(?!.*silent)/);
   });
+
+const AGAIN = /Where should alerts go while pve1 is down/;
+const NEEDS_GUEST = { names: { [HOST]: '203.0.113.7', 'ntfy.lan': NTFY_HOST }, nameServer: '10.0.0.101' };
+const MAIL_AGAIN: [RegExp, string][] = [[AGAIN, 'email'], ...MAIL.slice(1)];
+const SILENT = /A failure of pve1 would be silent[^.]*\. Run `proxwarden init`/;
+
+function targetsOf({ notify }: Inventory): string[] {
+  return notify.to.map(({ name }) => name).toSorted();
+}
+
+test('init asks again if the default target needs a name server that is a guest', async (t) => {
+  const { run, init, inventory } = owner(t, NEEDS_GUEST);
+  assert.doesNotMatch(await run(init, ...MAIL_AGAIN), SILENT);
+  assert.deepEqual(targetsOf(inventory()), ['email', 'proxmox']);
+  assert.doesNotMatch(await run('doctor --json'), /alerts-on-node/);
+  assert.doesNotMatch(await run('init'), /Where should alerts go/);
+});
+
+test('Enter and --yes end with a warning, and the advised init adds a target', async (t) => {
+  const { run, init, inventory } = owner(t, NEEDS_GUEST);
+  const first = await run(init);
+  assert.equal(first.split(AGAIN).length - 1, 1);
+  assert.match(first, SILENT);
+  await run('notify test', [/reached you/, 'yes']);
+  const unattended = await run('init --yes');
+  assert.match(unattended, SILENT);
+  assert.doesNotMatch(unattended, AGAIN);
+  assert.deepEqual(targetsOf(inventory()), ['proxmox']);
+  assert.doesNotMatch(await run('init', ...MAIL_AGAIN), SILENT);
+  assert.deepEqual(targetsOf(inventory()), ['email', 'proxmox']);
+});
+
+test('init asks only once if the name server is no guest', async (t) => {
+  const { run, init } = owner(t, { nameServer: '10.0.0.1' });
+  assert.doesNotMatch(await run(init), /alerts go while|would be silent/);
+});
+
+test('an owner who repeats a target that needs the name server gets a valid inventory and a warning', async (t) => {
+  const { run, init, inventory } = owner(t, NEEDS_GUEST);
+  const replies: [RegExp, string][] = [
+    [/Where should alerts go/, 'ntfy'],
+    [/URL of the topic/, 'http://ntfy.lan/alerts-of-anna'],
+  ];
+  assert.match(await run(init, ...replies), SILENT);
+  assert.deepEqual(targetsOf(inventory()), ['ntfy', 'ntfy-2', 'proxmox']);
+});

@@ -22,6 +22,8 @@ export interface Home {
   readonly entry?: string;
   /** Keys of `defaults.failover`. */
   readonly failover?: string;
+  /** The `server` of the mail target, and its further keys. */
+  readonly mailServer?: string;
   /** Lines at the end of the inventory, which follow web's entry. */
   readonly more?: string;
 }
@@ -35,6 +37,7 @@ export const AUTOMATIC = { failover: 'auto: true', more: 'nodes: $plugs' } as co
 export function playHome(home: Home, steps: readonly StoryStep[]): Promise<void> {
   const { kind = 'lxc', config = {}, world = {}, failover = 'auto: false', more = '' } = home;
   const { entry = "checks: [http: 'http://10.0.0.101/']" } = home;
+  const { mailServer = "'smtp://10.0.0.25:25', plaintext: true" } = home;
   const web = { vmid: 101, name: 'web', node: 'pve1', serves: ['http 10.0.0.101:80'], config };
   const list = kind === 'lxc' ? 'containers' : 'vms';
   const file = WorldFile.parse({
@@ -50,7 +53,7 @@ export function playHome(home: Home, steps: readonly StoryStep[]): Promise<void>
 api: $${isPair ? 'two' : 'three'}-nodes
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 notify:
-  to: [email: { server: 'smtp://10.0.0.25:25', plaintext: true, from: proxwarden@example.org, to: me@example.org }]
+  to: [email: { server: ${mailServer}, from: proxwarden@example.org, to: me@example.org }]
 defaults:
   backup: { storage: nas }
   failover: { restoreStorage: local, ${failover} }

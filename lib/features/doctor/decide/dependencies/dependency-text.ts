@@ -50,7 +50,9 @@ export function lossAdvice({ kind, role, host, machine: { node } }: Loss): strin
   if (kind === 'check')
     return `add ${host} to /etc/hosts on the ProxWarden host, or check the guest’s address (an http check takes the name as \`site\`)`;
   if (role === 'name-server')
-    return `add a name server that does not run on ${node} to the ProxWarden host${kind === 'notification' ? '' : `, or replace ${host} with its address in the inventory`}`;
+    return kind === 'notification'
+      ? 'add a notification target that works without a name server, such as ntfy over https'
+      : `add a name server that does not run on ${node} to the ProxWarden host, or replace ${host} with its address in the inventory`;
   if (role === 'gateway')
     return kind === 'notification'
       ? `add a notification target in the local network that does not run on ${node}, such as your own ntfy server`
