@@ -91,6 +91,8 @@ export interface StorageSpec {
   readonly isMountPoint?: boolean | undefined;
   /** A user other than root owns its directory. */
   readonly foreignOwner?: boolean | undefined;
+  /** Its file system stores no ACLs. */
+  readonly lacksAcls?: boolean | undefined;
   /** These nodes have lost the mount of a shared directory, and use the directory below it. */
   readonly unmountedOn?: readonly string[] | undefined;
   readonly nodes?: readonly string[];

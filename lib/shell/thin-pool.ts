@@ -27,14 +27,22 @@ if [ -n "$2" ]; then
 else
   cd "$1" 2>/dev/null || refuse "cannot read $1 on $node"
   use="$(($(stat -f -c '%b * %S' .))) $(free_bytes)"
+  if findmnt -n -o OPTIONS -T . 2>/dev/null | tail -n 1 | grep -qw noacl; then echo noacl; fi
 fi
 echo "space $use"
 ended 0
 `;
 
-export function parseSpace(output: string): Pick<ThinPool, 'total' | 'used'> | null {
+export interface Measured extends Pick<ThinPool, 'total' | 'used'> {
+  /** The file system stores no ACLs, like most ZFS datasets. */
+  readonly lacksAcls?: true;
+}
+
+export function parseSpace(output: string): Measured | null {
   const [, total, free] = /^space (\d+) (\d+)$/m.exec(output) ?? [];
-  return total === undefined ? null : { total: Number(total), used: Number(total) - Number(free) };
+  if (total === undefined) return null;
+  const usage = { total: Number(total), used: Number(total) - Number(free) };
+  return /^noacl$/m.test(output) ? { ...usage, lacksAcls: true } : usage;
 }
 
 /**

@@ -25,7 +25,10 @@ export interface LocalTmpdir {
   readonly floorBytes: number;
 }
 
-/** Null: there is no root shell, or the container's data would take the reserve of the system disk. Throws PveError. */
+/**
+ * Null: there is no root shell, the container's data would take the reserve of the system disk, or that disk stores no
+ * ACLs, which would fail the backup. Throws PveError.
+ */
 export async function findLocalTmpdir(
   context: GuestContext,
   api: PveApi,
@@ -33,7 +36,7 @@ export async function findLocalTmpdir(
 ): Promise<LocalTmpdir | null> {
   const { signal } = context;
   const system = await tryMeasuring(context, { cluster, node, storage: SYSTEM_STORAGE });
-  if (system === null) return null;
+  if (system === null || system.status.lacksAcls === true) return null;
   const [{ guests }, { config }] = await Promise.all([
     api.resources({ signal }),
     api.guestDetail(node, vmid, { signal }),

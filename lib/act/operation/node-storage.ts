@@ -2,18 +2,17 @@
 
 import { SYSTEM_STORAGE } from '../../decide/backups/archive-space.ts';
 import type { NodeStorage } from '../../decide/backups/keepers.ts';
-import type { StorageView } from '../../model/cluster/storage.ts';
+import { SYSTEM_STORAGE_PATH, type StorageView } from '../../model/cluster/storage.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { TaskRecord } from '../../model/operation.ts';
 import type { PartialBackup, ShellCommand } from '../../model/runtime.ts';
-import { parseSpace, parseThinPool, type ThinPool } from '../../shell/thin-pool.ts';
+import { parseSpace, parseThinPool, type Measured, type ThinPool } from '../../shell/thin-pool.ts';
 import { FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { GuestContext } from './current-copy.ts';
 import { resolveNodeAddress, runShellCommand, shellOf } from './shell.ts';
 import { quorateApi } from './steps.ts';
 
 type ShellPlace = NonNullable<NonNullable<TaskRecord['space']>['direct']>;
-type Usage = Pick<ThinPool, 'total' | 'used'>;
 
 export async function directoryOf(
   { apis, guest, signal }: GuestContext,
@@ -69,7 +68,7 @@ export async function measureByShell(
   context: GuestContext,
   { cluster, node }: Target,
   { host, directory, pool }: ShellPlace,
-): Promise<Usage> {
+): Promise<Measured> {
   const { runtime, signal } = context;
   const order = { kind: 'read-space', directory, pool } as const;
   const reply = await runtime.shell({ shell: shellOf(context, cluster), node, host, order, signal });
@@ -78,16 +77,21 @@ export async function measureByShell(
   throw new FailedError('why' in reply ? reply.why : `${node} reports no size of ${pool ?? directory}`);
 }
 
-/** Finds the storage's directory, and measures it. Null: there is no root shell, or it has failed. */
+/**
+ * Measures the storage's directory. Null: there is no root shell, or it has failed. The token may not see `local`, but
+ * Proxmox VE allows no other path for it.
+ */
 export async function tryMeasuring(
   context: GuestContext,
   { cluster, node, storage }: Target & NodeStorage,
-): Promise<{ readonly at: ShellPlace; readonly status: Usage } | null> {
+): Promise<{ readonly at: ShellPlace; readonly status: Measured } | null> {
   const { inventory, guest, reporter, signal } = context;
   if (inventory.clusters[cluster]?.shell == null) return null;
   try {
     const host = await resolveNodeAddress(await quorateApi(context, cluster), node, context);
-    const at = { host, directory: await directoryOf(context, storage, cluster) };
+    const directory =
+      storage === SYSTEM_STORAGE ? SYSTEM_STORAGE_PATH : await directoryOf(context, storage, cluster);
+    const at = { host, directory };
     return { at, status: await measureByShell(context, { cluster, node }, at) };
   } catch (error) {
     rethrowUnlessStepFailed(error, signal);

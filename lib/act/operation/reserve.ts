@@ -75,15 +75,17 @@ export async function readBackupSpace(
     storages.find((each) => each.storage === id && each.node === place.node);
   // For a backup server, vzdump writes the temporary files to /var/tmp.
   const isServer = find(storage)?.type === 'pbs';
-  if (isServer && hasTemporaryFiles === true && find(SYSTEM_STORAGE) !== undefined) {
+  if (isServer && hasTemporaryFiles === true) {
     const system = { ...place, storage: SYSTEM_STORAGE };
     const bytes = guests.find(({ vmid }) => vmid === place.vmid)?.diskUsed ?? 0;
-    await assertSpare(
-      context,
-      system,
-      { ...(await readSpace(context, system, storages, writer)), hasTemporaryFiles },
-      bytes,
-    );
+    const isMeasurable = find(SYSTEM_STORAGE) !== undefined || (await tryMeasuring(context, system)) !== null;
+    if (isMeasurable)
+      await assertSpare(
+        context,
+        system,
+        { ...(await readSpace(context, system, storages, writer)), hasTemporaryFiles },
+        bytes,
+      );
   }
   const space = await readSpace(context, place, storages, writer);
   return assertSpare(

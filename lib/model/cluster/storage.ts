@@ -194,3 +194,6 @@ export interface LastBackupResult {
   /** Size of the archive; null: it is on a backup server, which stores only differences. */
   readonly bytes: number | null;
 }
+
+/** The path of the storage `local` on every node. */
+export const SYSTEM_STORAGE_PATH = '/var/lib/vz';

@@ -89,3 +89,15 @@ test('a file system or a pool is measured alone', (t) => {
     [{ total: 4000, used: 1000 }, null, null],
   );
 });
+
+for (const [options, lacksAcls] of [
+  ['rw,relatime,xattr,noacl,casesensitive', true],
+  ['rw,relatime,xattr,posixacl', undefined],
+  ['rw,relatime,errors=remount-ro', undefined],
+] as const)
+  test(`a file system with ${options} ${lacksAcls === true ? 'lacks' : 'has'} ACLs`, (t) => {
+    const directory = tempFolder(t);
+    const run = shellWith(t, { uname: 'echo pve1', findmnt: `echo ${options}` });
+    const space = parseSpace(run(...scriptOf({ kind: 'read-space', directory }, 'pve1', directory)).stdout);
+    assert.deepEqual([space === null, space?.lacksAcls], [false, lacksAcls]);
+  });

@@ -25,14 +25,18 @@ for (const [tmpdir, isAdvised] of [
       ]),
     ));
 
-function withShell(localMiB: number, node: object = {}): Home {
+/** The guests have their own disk, so the token has no privileges on `local`. */
+function withShell(localMiB: number, node: object = {}, local: object = {}): Home {
   return {
+    storage: 'ssd',
+    restoreStorage: 'ssd',
     more: 'shell: { ssh: { user: root } }',
     world: {
       nodes: [{ name: 'pve1', ...node }, 'pve2', 'pve3'],
       throughputMiB: 1,
       storages: [
-        { id: 'local', type: 'dir', content: ['rootdir'], sizeMiB: localMiB },
+        { id: 'local', type: 'dir', content: ['iso', 'backup'], sizeMiB: localMiB, ...local },
+        { id: 'ssd', type: 'dir', content: ['rootdir'] },
         { id: 'nas', type: 'nfs', content: ['backup'], shared: true },
       ],
     },
@@ -75,6 +79,13 @@ test('with a root shell, a manual backup and that of a new copy keep their ACLs,
 test('temporary files that would take the reserve of the system disk stay on NFS, with a warning', () =>
   backups(
     withShell(7_300),
+    ['run backup web', 'expect exit 0', 'expect said /loses ACLs/'],
+    ['token drops'],
+  ));
+
+test('a system disk without ACLs gets no temporary files, which would fail the backup', () =>
+  backups(
+    withShell(102_400, {}, { lacksAcls: true }),
     ['run backup web', 'expect exit 0', 'expect said /loses ACLs/'],
     ['token drops'],
   ));

@@ -13,6 +13,7 @@ export interface Home {
   readonly config?: Readonly<Record<string, string>>;
   /** The storage of its root disk. */
   readonly storage?: string;
+  readonly restoreStorage?: string;
   /** Its raw `lxc.*` lines. */
   readonly raw?: readonly string[];
   /** How long web takes to shut down. */
@@ -56,7 +57,7 @@ notify:
   to: [email: { server: ${mailServer}, from: proxwarden@example.org, to: me@example.org }]
 defaults:
   backup: { storage: nas }
-  failover: { restoreStorage: local, ${failover} }
+  failover: { restoreStorage: ${home.restoreStorage ?? 'local'}, ${failover} }
 containers:
   web: { vmid: 101, nodes: [pve2${isPair ? '' : ', pve3'}], ${entry} }
 ${more}

@@ -130,6 +130,7 @@ const Storage = z.strictObject({
   otherMiB: z.number().optional(),
   within: z.string().optional(),
   foreignOwner: z.boolean().optional(),
+  lacksAcls: z.boolean().optional(),
   /** Below the path of another storage, both share one file system. */
   path: z.string().optional(),
   nodes: z.array(z.string()).optional(),
@@ -353,10 +354,22 @@ function fleet(file: ClusterFile): ClusterFile['containers'] {
   return [...file.containers, ...clones];
 }
 
+/** Whether `init` would grant privileges on `local`: it holds guests, or the backups have no shared storage. */
+function usesLocal({ storages, containers, vms }: ClusterFile): boolean {
+  const isForGuests = ({ content }: (typeof storages)[number]): boolean =>
+    content.includes('rootdir') || content.includes('images');
+  return (
+    storages.some((storage) => storage.id === 'local' && isForGuests(storage)) ||
+    [...containers, ...vms].some(({ storage }) => storage === 'local') ||
+    !storages.some(({ shared, content }) => shared && content.includes('backup'))
+  );
+}
+
 function privileges(
-  { rights, guestRights, drills, vms, pve }: ClusterFile,
+  file: ClusterFile,
   storages: readonly StorageSpec[],
 ): TokenSpec['privileges'] {
+  const { rights, guestRights, drills, vms, pve } = file;
   return {
     '/': rights,
     '/vms': [
@@ -365,7 +378,7 @@ function privileges(
       ...guestRights,
     ],
     ...Object.fromEntries(
-      storages.map(({ id }) => [`/storage/${id}`, ['Datastore.Audit', 'Datastore.AllocateSpace']]),
+      storages.filter(({ id }) => id !== 'local' || usesLocal(file)).map(({ id }) => [`/storage/${id}`, ['Datastore.Audit', 'Datastore.AllocateSpace']]),
     ),
     '/sdn/zones/localnetwork': ['SDN.Use'],
     ...(vms.length === 0 ? {} : { '/mapping': ['Mapping.Use'] }),

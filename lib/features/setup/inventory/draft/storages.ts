@@ -1,7 +1,7 @@
 /** Chooses the storages of a new inventory by what the guests use today. Free space only breaks ties. Pure. */
 
 import { diskContent } from '../../../../model/cluster/guest-kind.ts';
-import type { StorageDefinition, StorageView } from '../../../../model/cluster/storage.ts';
+import { SYSTEM_STORAGE_PATH, type StorageDefinition, type StorageView } from '../../../../model/cluster/storage.ts';
 import { exclusionReason } from './build.ts';
 import type { NodeStorages, StorageChoice, SurveyedCluster, SurveyedGuest } from './draft.ts';
 import { isValidName } from './names.ts';
@@ -71,7 +71,7 @@ export function freeBytes({ total, used }: StorageView): number {
 
 /** Whether the storage is local to each node. `/var/lib/vz` is on the system disk, even if it is marked as shared. */
 export function isNodeLocalStorage({ shared, location }: StorageDefinition): boolean {
-  return !shared || location.path === '/var/lib/vz';
+  return !shared || location.path === SYSTEM_STORAGE_PATH;
 }
 
 /** The file's placeholder when there is no storage to choose. */
