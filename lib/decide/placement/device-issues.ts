@@ -22,6 +22,7 @@ import {
   type RestorePrivileges,
   type RestoreTarget,
 } from './issue.ts';
+import { isLastCard } from './last-network-card.ts';
 
 function acceptLossHint(key: string): string {
   return `set failover.acceptLoss: [${key}] to accept a copy without it`;
@@ -29,15 +30,16 @@ function acceptLossHint(key: string): string {
 
 /** The issues that apply on every node. */
 export function deviceIssues(
-  devices: readonly Device[],
+  config: ArchivedConfig,
   acceptLoss: readonly string[],
   { mappingGrants }: RestorePrivileges,
 ): RestoreIssue[] {
+  const { devices } = config;
   const denied = requiredMappingPaths(devices, acceptLoss).filter(
     (path) => mappingGrants !== undefined && !isGranted(mappingGrants, path),
   );
   return [
-    ...devices.flatMap((device) => deviceIssue(device, acceptLoss) ?? []),
+    ...devices.flatMap((device) => deviceIssue(device, config, acceptLoss) ?? []),
     ...[...new Set(denied)].map((path) =>
       blockingIssue(
         `the restore needs Mapping.Use on ${configText(path)}, which the token lacks`,
@@ -47,7 +49,11 @@ export function deviceIssues(
   ];
 }
 
-function deviceIssue(device: Device, acceptLoss: readonly string[]): RestoreIssue | null {
+function deviceIssue(
+  device: Device,
+  config: ArchivedConfig,
+  acceptLoss: readonly string[],
+): RestoreIssue | null {
   const { key, path } = device;
   if (isDeletedFromCopy(device, acceptLoss))
     return lossIssue(`${key} (${configText(path)}) is removed from the copy`, null);
@@ -72,23 +78,26 @@ function deviceIssue(device: Device, acceptLoss: readonly string[]): RestoreIssu
   const what = `${key} is a device of its node (${configText(path)}), which only root can restore`;
   const map =
     'use a resource mapping (Datacenter → Resource Mappings) with a device on each node, then create a new backup';
-  return acceptLoss.includes(key)
-    ? lossIssue(`${what}, so the copy starts without it`, null)
+  if (acceptLoss.includes(key)) return lossIssue(`${what}, so the copy starts without it`, null);
+  return isLastCard(config, key, acceptLoss)
+    ? issueOfSource(`${what}, and without which the copy would have no network card`, map)
     : issueOfSource(what, map, acceptLossHint(key));
 }
 
 /** The mappings that the copy keeps and the target cannot serve. */
 export function mappingIssues(
-  { devices }: ArchivedConfig,
+  config: ArchivedConfig,
   acceptLoss: readonly string[],
   { node, mappings, reservedDevices }: RestoreTarget,
 ): RestoreIssue[] {
+  const { devices } = config;
   const exclusive = exclusiveMappingPaths(devices, acceptLoss);
   return devices.flatMap((device) => {
     const mapping = mappingOf(device);
     if (mapping === null || mappings === undefined || isDeletedFromCopy(device, acceptLoss)) return [];
     const { key } = device;
-    const orAccept = isDeletedFromCopy(device, [key]) ? `; or ${acceptLossHint(key)}` : '';
+    const mayLack = isDeletedFromCopy(device, [key]) && !isLastCard(config, key, acceptLoss);
+    const orAccept = mayLack ? `; or ${acceptLossHint(key)}` : '';
     const fix = `add ${mapping.type === 'dir' ? 'a directory' : 'a device'} of ${node} to ${configText(mapping.id)} (Datacenter → ${mapping.type === 'dir' ? 'Directory' : 'Resource'} Mappings)${orAccept}`;
     const entry = mappings.find(({ path }) => path === mappingPath(device));
     if (entry === undefined)

@@ -3,6 +3,7 @@
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { guestIssues, UNKNOWN_PRIVILEGES } from './guest-issues.ts';
 import type { RestoreIssue } from './issue.ts';
+import { lastCardIssues } from './last-network-card.ts';
 import { backupOmissions } from './omissions.ts';
 import type { PlacementInput } from './placement-input.ts';
 import { choosePlacement } from './placement.ts';
@@ -30,7 +31,12 @@ export function placeManualRestore(input: PlacementInput, start: boolean): Manua
   });
   const privileges = observation.clusters[input.current.cluster] ?? UNKNOWN_PRIVILEGES;
   const issues =
-    config === null ? [] : guestIssues({ ...guest, vmid: input.current.vmid }, config, privileges);
+    config === null
+      ? []
+      : [
+          ...guestIssues({ ...guest, vmid: input.current.vmid }, config, privileges),
+          ...(start ? lastCardIssues(guest, config) : []),
+        ];
   const blocking = issues.filter((issue) => issue.severity === 'blocks');
   const nowhere = rejected.map(({ what, why, fix = null }) => ({ what: `${what}: ${why}`, fix }));
   return {

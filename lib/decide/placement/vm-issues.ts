@@ -49,7 +49,7 @@ export function vmIssues(
   config: ArchivedConfig,
   rights: RestorePrivileges,
 ): RestoreIssue[] {
-  const { mounts, devices, vm } = config;
+  const { mounts, vm } = config;
   const hookscript = failover.runWithout?.includes('hookscript') === true ? null : config.hookscript;
   return [
     ...vmLimitations(failover).map(({ what, fix }) => blockingIssue(what, fix)),
@@ -78,7 +78,7 @@ export function vmIssues(
         ),
       ),
     ...backupOmissions(config).flatMap((omission) => dataIssue(omission, failover.acceptLoss) ?? []),
-    ...deviceIssues(devices, failover.acceptLoss, rights),
+    ...deviceIssues(config, failover.acceptLoss, rights),
     ...(hookscript === null && vm?.args == null
       ? []
       : [

@@ -365,10 +365,7 @@ function usesLocal({ storages, containers, vms }: ClusterFile): boolean {
   );
 }
 
-function privileges(
-  file: ClusterFile,
-  storages: readonly StorageSpec[],
-): TokenSpec['privileges'] {
+function privileges(file: ClusterFile, storages: readonly StorageSpec[]): TokenSpec['privileges'] {
   const { rights, guestRights, drills, vms, pve } = file;
   return {
     '/': rights,
@@ -378,7 +375,9 @@ function privileges(
       ...guestRights,
     ],
     ...Object.fromEntries(
-      storages.filter(({ id }) => id !== 'local' || usesLocal(file)).map(({ id }) => [`/storage/${id}`, ['Datastore.Audit', 'Datastore.AllocateSpace']]),
+      storages
+        .filter(({ id }) => id !== 'local' || usesLocal(file))
+        .map(({ id }) => [`/storage/${id}`, ['Datastore.Audit', 'Datastore.AllocateSpace']]),
     ),
     '/sdn/zones/localnetwork': ['SDN.Use'],
     ...(vms.length === 0 ? {} : { '/mapping': ['Mapping.Use'] }),

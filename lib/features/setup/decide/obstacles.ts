@@ -1,6 +1,7 @@
 /** Finds what keeps a guest from running whole on another node, and can be settled in the inventory. Pure. */
 
 import { hostSettings, needsRootRestore } from '../../../decide/placement/host-settings.ts';
+import { isLastCard } from '../../../decide/placement/last-network-card.ts';
 import { backupOmissions } from '../../../decide/placement/omissions.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import type { HostPaths, HostSetting } from '../../../model/cluster/host-settings.ts';
@@ -82,7 +83,8 @@ function settingObstacle(setting: HostSetting, placed: PlacedGuest): Obstacle | 
   const [path = lines[0]?.value ?? ''] = paths;
   const without = { guest, name, detail: path, answer: { runWithout: [name] } };
   if (kind === 'mount') return mountObstacle(without, path, placed);
-  if (kind !== 'device' && kind !== 'file') return null;
+  if ((kind !== 'device' && kind !== 'file') || isLastCard(config, name, guest.failover.acceptLoss))
+    return null;
   const has = (node: NodeEquipment): boolean =>
     paths.length > 0 && paths.every((each) => ['present', 'empty'].includes(node.paths?.[each]?.state ?? ''));
   if (targets.every(has)) return null;

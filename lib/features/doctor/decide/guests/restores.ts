@@ -7,6 +7,7 @@ import { diskLayout, formerDisks } from '../../../../decide/placement/disk-layou
 import { requiredDiskBytes } from '../../../../decide/placement/disk-space.ts';
 import { guestIssues, restoreTarget } from '../../../../decide/placement/guest-issues.ts';
 import { type ResourceNeeds, type RestoreIssue, lossIssue } from '../../../../decide/placement/issue.ts';
+import { lastCardIssues } from '../../../../decide/placement/last-network-card.ts';
 import { fitInView, leftOutOf, leftOutNotes, wantedSettings } from '../../../../decide/placement/left-out.ts';
 import { targetIssues } from '../../../../decide/placement/node-issues.ts';
 import { excludedFromBackup } from '../../../../decide/placement/omissions.ts';
@@ -71,9 +72,10 @@ function checkGuestIssues({ view }: ClusterContext, context: GuestContext, about
             ),
           },
         ];
-  const issues = [...configsOf(context), ...next].flatMap((config) =>
-    guestIssues(withCurrentVmid(context), config, view),
-  );
+  const issues = [...configsOf(context), ...next].flatMap((config) => [
+    ...guestIssues(withCurrentVmid(context), config, view),
+    ...lastCardIssues(guest, config),
+  ]);
   return uniqueIssues(issues).map((issue) =>
     issueFinding(issue, issue.what, issue.severity === 'blocks', about),
   );

@@ -1,7 +1,11 @@
 /** Chooses the storages of a new inventory by what the guests use today. Free space only breaks ties. Pure. */
 
 import { diskContent } from '../../../../model/cluster/guest-kind.ts';
-import { SYSTEM_STORAGE_PATH, type StorageDefinition, type StorageView } from '../../../../model/cluster/storage.ts';
+import {
+  SYSTEM_STORAGE_PATH,
+  type StorageDefinition,
+  type StorageView,
+} from '../../../../model/cluster/storage.ts';
 import { exclusionReason } from './build.ts';
 import type { NodeStorages, StorageChoice, SurveyedCluster, SurveyedGuest } from './draft.ts';
 import { isValidName } from './names.ts';
