@@ -1,6 +1,6 @@
 /** Reads secrets only when they are needed. Their values appear in no message. */
 
-import type { SecretRef } from '../model/inventory/references.ts';
+import type { SecretRef, UrlRef } from '../model/inventory/references.ts';
 import { readablePath } from '../system/shared-files.ts';
 import { InputError } from '../util/errors.ts';
 import { NotAFileError, readRegularFile } from '../util/read-file.ts';
@@ -30,6 +30,16 @@ export function readSecret(
     );
   registerSecret(secret);
   return secret;
+}
+
+/** The URL or the secret; empty if it cannot be read. Its use reports that. */
+export function readOrEmpty(ref: UrlRef, env: Readonly<Record<string, string | undefined>>): string {
+  try {
+    return ref.kind === 'url' ? ref.url : readSecret(ref, env);
+  } catch (error) {
+    if (error instanceof InputError) return '';
+    throw error;
+  }
 }
 
 function withoutLineEnds(text: string): string {

@@ -3,9 +3,8 @@ import type { Inventory } from '../model/inventory/inventory.ts';
 import type { NotifyChannel } from '../model/inventory/notify.ts';
 import type { Tls, UrlRef } from '../model/inventory/references.ts';
 import type { Runtime } from '../model/runtime.ts';
-import { InputError } from '../util/errors.ts';
 import { hostIn } from '../util/url.ts';
-import { readSecret } from './secrets.ts';
+import { readOrEmpty } from './secrets.ts';
 
 /** The host names of the notification targets and the heartbeat whose servers TLS verifies. */
 export function verifiedHosts(
@@ -13,7 +12,7 @@ export function verifiedHosts(
   env: Runtime['env'],
 ): string[] {
   const ofUrl = (ref: string | UrlRef, tls: Tls | undefined): string[] => {
-    const url = typeof ref === 'string' ? ref : readUrl(ref, env);
+    const url = typeof ref === 'string' ? ref : readOrEmpty(ref, env);
     return /^https:/i.test(url) && URL.canParse(url) && tls?.kind !== 'insecure' ? [hostIn(url)] : [];
   };
   const ofChannel = (via: NotifyChannel): string[] => {
@@ -27,14 +26,4 @@ export function verifiedHosts(
     ...(heartbeat === null ? [] : ofUrl(heartbeat, heartbeat.tls)),
   ];
   return [...new Set(all)].filter((host) => isIP(host) === 0);
-}
-
-/** Empty if the secret cannot be read. A delivery reports that. */
-function readUrl(ref: UrlRef, env: Runtime['env']): string {
-  try {
-    return ref.kind === 'url' ? ref.url : readSecret(ref, env);
-  } catch (error) {
-    if (error instanceof InputError) return '';
-    throw error;
-  }
 }

@@ -59,6 +59,10 @@ export const WORLDS: readonly Fault[] = [
   ['only-runs', (p) => yaml(p, "http: 'http://10.0.0.104/'", 'runs: true')],
   ['state-volatile', (p) => fs(p, { kind: 'volatile', type: 'overlay' })],
   ['state-tracked', (p) => tracked(p, 'state')],
+  [
+    'secret-example',
+    (p) => void (p.runner = { ...p.runner, placeholders: [{ text: 'an example topic', fix: 'replace it' }] }),
+  ],
   ['secret-tracked', (p) => tracked(p, 'secret')],
   ['state-shared', (p) => fs(p, { kind: 'shared', type: 'nfs4' })],
   ['state-untried', (p) => fs(p, { kind: 'unknown', type: null })],

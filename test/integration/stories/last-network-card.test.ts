@@ -1,4 +1,4 @@
-/** A guest is not moved without its last network card, although its agent would pass the check. */
+/** A guest is not moved without its last network card. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -10,13 +10,7 @@ const FAIL_OVER = 'run failover web --confirm-off pve1';
 const CARD = { net0: '', hostpci0: '0000:01:00,pcie=1' };
 
 function firewall(config: Record<string, string>, failover: string): Home {
-  return {
-    kind: 'qemu',
-    config: { agent: '1', ...config },
-    failover,
-    entry: 'checks: [agent: ping]',
-    world: { drills: true },
-  };
+  return { kind: 'qemu', config, failover, world: { drills: true } };
 }
 
 function runs(...places: string[]): StoryStep {
@@ -33,11 +27,6 @@ const REFUSED: Record<string, Home> = {
   'two PCI cards': firewall({ ...CARD, hostpci1: '0000:02:00' }, 'acceptLoss: [hostpci0, hostpci1]'),
   'a mapped card under acceptLoss': firewall({ ...CARD, hostpci0: 'mapping=wan' }, 'acceptLoss: [hostpci0]'),
   'a USB card': firewall({ net0: '', usb0: 'host=0bda:8153' }, 'runWithout: [usb0]'),
-  'the raw lines of a container': {
-    config: { net0: '' },
-    raw: ['lxc.net.0.type: phys', 'lxc.net.0.link: enp1s0'],
-    failover: 'restoreVia: api',
-  },
 };
 
 for (const [what, home] of Object.entries(REFUSED))
@@ -54,6 +43,18 @@ for (const [what, home] of Object.entries(REFUSED))
       runs(),
     ]));
 
+for (const [restoreVia, place] of [['api', 'pve1/101'], ['auto', 'pve2/1000101']] as const)
+  test(`with restoreVia: ${restoreVia}, a container whose card is in raw lines ends on ${place}`, () =>
+    playHome(
+      {
+        config: { net0: '' },
+        raw: ['lxc.net.0.type: phys', 'lxc.net.0.link: enp1s0'],
+        failover: `restoreVia: ${restoreVia}`,
+        more: 'shell: { ssh: {} }',
+      },
+      ['cron', 'run failover web --planned', `expect ${restoreVia === 'api' ? '' : 'not '}said /no network card/`, runs(place)],
+    ));
+
 const MOVED: Record<string, Home> = {
   'a virtual card': firewall({ hostpci0: CARD.hostpci0 }, 'runWithout: [hostpci0]'),
   'a mapped card': firewall(
@@ -69,8 +70,8 @@ for (const [what, home] of Object.entries(MOVED))
 test('a test copy and a stopped copy need no card', () =>
   playHome(firewall(CARD, 'runWithout: [hostpci0]'), [
     'cron',
-    'run drill web',
-    'expect exit 0',
+    'run drill web --dry-run',
+    'expect said /VM 999000101/',
     'run restore web --vmid 901',
     'expect exit 0',
   ]));

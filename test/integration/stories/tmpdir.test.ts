@@ -78,7 +78,7 @@ test('with a root shell, a manual backup and that of a new copy keep their ACLs,
 
 test('temporary files that would take the reserve of the system disk stay on NFS, with a warning', () =>
   backups(
-    withShell(7_300),
+    withShell(5_000),
     ['run backup web', 'expect exit 0', 'expect said /loses ACLs/'],
     ['token drops'],
   ));
