@@ -43,7 +43,10 @@ for (const [what, home] of Object.entries(REFUSED))
       runs(),
     ]));
 
-for (const [restoreVia, place] of [['api', 'pve1/101'], ['auto', 'pve2/1000101']] as const)
+for (const [restoreVia, place] of [
+  ['api', 'pve1/101'],
+  ['auto', 'pve2/1000101'],
+] as const)
   test(`with restoreVia: ${restoreVia}, a container whose card is in raw lines ends on ${place}`, () =>
     playHome(
       {
@@ -52,7 +55,12 @@ for (const [restoreVia, place] of [['api', 'pve1/101'], ['auto', 'pve2/1000101']
         failover: `restoreVia: ${restoreVia}`,
         more: 'shell: { ssh: {} }',
       },
-      ['cron', 'run failover web --planned', `expect ${restoreVia === 'api' ? '' : 'not '}said /no network card/`, runs(place)],
+      [
+        'cron',
+        'run failover web --planned',
+        `expect ${restoreVia === 'api' ? '' : 'not '}said /no network card/`,
+        runs(place),
+      ],
     ));
 
 const MOVED: Record<string, Home> = {

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { playSteps, type StoryStep } from '../../support/harness/one-guest.ts';
 import { loadScenario } from '../../support/harness/scenario.ts';
 import { Stage } from '../../support/harness/stage.ts';
+import type { ClusterFile } from '../../support/harness/world.ts';
 
 const SCENARIO = loadScenario('mutual-plain');
 const MAIL =
@@ -96,6 +97,37 @@ for (const storage of ['pbs2', 'local'])
       onSurvivor(1, 0),
       `expect 1 mails of /does not fit on ${storage}/`,
     ]));
+
+test('the root shell guards the system disk if the token does not see local', () => {
+  const onSsd = (cluster: ClusterFile): ClusterFile => ({
+    ...cluster,
+    storages: cluster.storages.flatMap((storage) =>
+      storage.id === 'local'
+        ? [
+            { ...storage, content: ['iso'] },
+            { ...storage, id: 'ssd' },
+          ]
+        : { ...storage, shared: true },
+    ),
+    containers: cluster.containers.map((guest) => ({ ...guest, storage: 'ssd' })),
+  });
+  const others = Object.fromEntries(
+    Object.entries(SCENARIO.world.others).map(([name, other]) => [name, onSsd(other)]),
+  );
+  const inventory = `${MAIL}${SCENARIO.inventory}`
+    .replaceAll('restoreStorage: local', 'restoreStorage: ssd')
+    .replaceAll('canaries:', 'shell: local\ncanaries:');
+  return playSteps(new Stage({ ...SCENARIO.world, ...onSsd(SCENARIO.world), others }, { inventory }), [
+    ...FAILOVER,
+    ({ labs }) => {
+      Object.assign(labs.of('pve2').storages.demand('local', 'pve2'), { otherMiB: 102_400 * 0.9 });
+    },
+    ...HOUR,
+    'cron',
+    onSurvivor(1, 0),
+    'expect 1 mails of /does not fit on local/',
+  ]);
+});
 
 test('a third machine makes them too', () => {
   const inventory = SCENARIO.inventory.replace(/^pair:.*\n/m, '');
