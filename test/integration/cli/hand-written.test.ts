@@ -42,6 +42,8 @@ test('doctor and status show the YAML of a missing setting, and the storages tha
   assert.doesNotMatch(doctor + status, /proxwarden init(`|$)|`proxwarden doctor`/m);
   const settings = [/`(notify: .*?)`/.exec(status)?.[1], /`(canaries: .*?)`/.exec(doctor)?.[1]];
   edit((text) => `${text}${settings.join('\n')}\n`);
+  assert.match(await run('validate'), /exit 2.*example topic.*openssl rand/s);
+  edit((text) => text.replace('SECRET-TOPIC', '5f1c9a7e3b8d40269c7e1a3f5b9d8042'));
   assert.match(await run('validate'), /1 guest: 1 protected/);
 });
 

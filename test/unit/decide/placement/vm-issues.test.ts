@@ -7,6 +7,8 @@ import { vmFacts } from '../../../../lib/pve/replies/parse-vm.ts';
 import { configFromText } from '../../../../lib/pve/replies/parse.ts';
 import { containerOf } from '../../../support/decide/parts.ts';
 
+const CARD = 'net0: virtio=BC:24:11:00:02:01,bridge=vmbr0';
+
 function issues(config: string, acceptLoss: readonly string[] = []): string[] {
   const guest = containerOf({ vmid: 201, failover: { acceptLoss } });
   return guestIssues(guest, vmFacts(configFromText(config)), UNKNOWN_PRIVILEGES).map(
@@ -30,7 +32,7 @@ tpmstate0: local:201/vm-201-disk-2.raw,size=4M`),
 });
 
 test('an excluded disk and a USB device block until the inventory accepts their loss', () => {
-  const config = 'scsi0: local:1,size=8G\nscsi1: local:2,backup=0,size=8G\nusb0: host=10c4:ea60';
+  const config = `${CARD}\nscsi0: local:1,size=8G\nscsi1: local:2,backup=0,size=8G\nusb0: host=10c4:ea60`;
   assert.deepEqual(issues(config), [
     'blocks: scsi1 is excluded from backups, so the copy lacks that disk',
     'blocks: usb0 is a device of its node (host=10c4:ea60), which only root can restore',
@@ -45,7 +47,7 @@ test('a PCI device needs a resource mapping, or its loss is accepted', () => {
   assert.deepEqual(issues('hostpci0: 0000:01:00.0', ['hostpci0']), [
     'loses: hostpci0 (0000:01:00.0) is removed from the copy',
   ]);
-  assert.deepEqual(issues('hostpci0: 0000:01:00.0'), [
+  assert.deepEqual(issues(`${CARD}\nhostpci0: 0000:01:00.0`), [
     'blocks: hostpci0 is a device of its node (0000:01:00.0), which only root can restore',
   ]);
   assert.deepEqual(issues('hostpci0: mapping=gpu,pcie=1'), [
