@@ -7,7 +7,7 @@ import { password } from '../../../secrets.ts';
 import { withBlocks } from '../../../support/harness/inventory.ts';
 import { WorldFile } from '../../../support/harness/world.ts';
 import { LOG_LINES, SHOW } from '../../../support/switches.ts';
-import { Home } from '../default-setup/home.ts';
+import { Home, ONE_POLL } from '../default-setup/home.ts';
 import { ADDRESSES, type Setup } from '../default-setup/setups.ts';
 import { atTerminal, onNode } from '../default-setup/terminal.ts';
 
@@ -33,6 +33,22 @@ export interface Extras {
   readonly hasSpareStorage?: boolean;
   /** The `startup` of guests, by name. */
   readonly startup?: Readonly<Record<string, string>>;
+  /** pve1 has quorum alone, by a second vote. */
+  readonly hasSecondVote?: boolean;
+  /** The nodes resolve names through dns. */
+  readonly usesDns?: boolean;
+  /** The nodes mount the NAS by its name. */
+  readonly isNasNamed?: boolean;
+  /** The guest vault on this node is the NAS. */
+  readonly vaultOn?: string | undefined;
+  /** A further protected guest on pve1 is the ntfy server. */
+  readonly hasNtfyGuest?: boolean;
+  /** Further protected guests on pve1, by name. */
+  readonly more?: readonly string[];
+  /** The guests with onboot=0. */
+  readonly offAtBoot?: readonly string[];
+  /** A pair backs up to a NAS, instead of to each other's backup servers. */
+  readonly hasPairNas?: boolean;
 }
 
 /** dns is a name server. ProxWarden does not protect games and media. */
@@ -40,13 +56,24 @@ const GUESTS = [
   { vmid: 101, name: 'dns', node: 'pve1', host: 53 },
   { vmid: 102, name: 'db', node: 'pve2', host: 102 },
   { vmid: 103, name: 'web', node: 'pve1', host: 103 },
-  { vmid: 104, name: 'edge', node: 'pve1', host: 254 },
 ];
 const UNPROTECTED = [
   { vmid: 120, name: 'games', node: 'pve1', host: 120 },
   { vmid: 121, name: 'media', node: 'pve1', host: 121 },
 ];
 type Guest = (typeof GUESTS)[number];
+
+const NAS_NAME = 'nas.home.arpa';
+
+function guestsOf({ hasGateway, hasNtfyGuest, vaultOn, more = [] }: Extras): Guest[] {
+  return [
+    ...GUESTS,
+    ...(hasGateway === true ? [{ vmid: 104, name: 'edge', node: 'pve1', host: 254 }] : []),
+    ...(hasNtfyGuest === true ? [{ vmid: 105, name: 'ntfy', node: 'pve1', host: 7 }] : []),
+    ...(vaultOn === undefined ? [] : [{ vmid: 106, name: 'vault', node: vaultOn, host: 9 }]),
+    ...more.map((name, n) => ({ vmid: 110 + n, name, node: 'pve1', host: 110 + n })),
+  ];
+}
 
 const CRON_INVENTORY = `cluster: home
 api: $two-nodes
@@ -59,14 +86,12 @@ guests:
   dns: { vmid: 101, nodes: [pve2, pve1], checks: [tcp:10.0.0.53:53] }
 `;
 
-function worldOf(
-  layout: Layout,
-  guests: readonly Guest[],
-  { gigabytes = 1, startup = {}, hasSpareStorage }: Extras,
-): WorldFile {
+function worldOf(layout: Layout, guests: readonly Guest[], extras: Extras): WorldFile {
+  const { gigabytes = 1, startup = {}, offAtBoot = [], hasSpareStorage, hasSecondVote, usesDns } = extras;
+  const nas = extras.isNasNamed === true ? NAS_NAME : '10.0.0.9';
   const share = { content: ['backup'], shared: true, sizeMiB: 4e6 };
   const shares =
-    layout === 'pair'
+    layout === 'pair' && extras.hasPairNas !== true
       ? Object.entries(ADDRESSES).map(([node, server]) => ({
           ...share,
           id: `pbs-${node}`,
@@ -74,12 +99,14 @@ function worldOf(
           type: 'pbs',
           server,
         }))
-      : [{ ...share, id: 'nas', type: 'nfs', server: '10.0.0.9' }].filter(() => !layout.endsWith('no NAS'));
+      : [{ ...share, id: 'nas', export: 'nas', type: 'nfs', server: nas }].filter(
+          () => !layout.endsWith('no NAS'),
+        );
   const clusterOf = (nodes: readonly string[]): object => {
     const own = guests.filter(({ node }) => nodes.includes(node));
     const storage = shares.find(({ id }) => id !== `pbs-${nodes[0]}`)?.id ?? 'local';
     return {
-      nodes,
+      nodes: nodes.map((name) => ({ name, votes: hasSecondVote === true && name === 'pve1' ? 2 : 1 })),
       rootLogin: !layout.startsWith('cron'),
       scheduler: 'quiet',
       throughputMiB: 100,
@@ -92,6 +119,7 @@ function worldOf(
       containers: own.map(({ host, ...guest }) => ({
         ...guest,
         storage: 'local-lvm',
+        onboot: !offAtBoot.includes(guest.name),
         diskMiB: 4000 + gigabytes * 1200,
         usedMiB: gigabytes * 950,
         serves: host === 53 ? ['dns 10.0.0.53:53', 'tcp 10.0.0.53:53'] : [`http 10.0.0.${host}:80`],
@@ -112,6 +140,8 @@ function worldOf(
     qdevice: layout.includes('QDevice') ? '10.0.0.5' : false,
     onNodes: !layout.startsWith('cron'),
     outside: ['10.0.0.1:0', '10.0.0.5:0', '10.0.0.9:0', '10.0.0.9:2049'],
+    names: { [NAS_NAME]: '10.0.0.9' },
+    ...(usesDns === true ? { nameServer: '10.0.0.53' } : {}),
   });
 }
 
@@ -127,6 +157,9 @@ export interface StaleStart {
 
 export class House {
   readonly layout: Layout;
+  readonly extras: Extras;
+  /** All guests, protected or not. */
+  readonly guests: readonly Guest[];
   readonly home: Home;
   readonly stage: Home['stage'];
   readonly staleStarts: StaleStart[] = [];
@@ -140,14 +173,16 @@ export class House {
 
   constructor(layout: Layout, extras: Extras = {}) {
     const isCron = layout.startsWith('cron');
-    const guests = GUESTS.filter(({ name }) => name !== 'edge' || extras.hasGateway === true);
+    const guests = guestsOf(extras);
     const topologies: Partial<Record<Layout, Setup['topology']>> = { three: 'on-three', pair: 'mutual' };
     const topology = isCron ? 'two-nodes' : (topologies[layout] ?? 'on-two');
     this.layout = layout;
+    this.extras = extras;
+    this.guests = [...guests, ...UNPROTECTED];
     this.#unprotected = isCron ? [] : UNPROTECTED;
     this.home = new Home(
       { topology, alerts: 'buttons', job: 'all guests', isLarge: false, hasNoNas: layout.endsWith('no NAS') },
-      worldOf(layout, [...guests, ...UNPROTECTED], extras),
+      worldOf(layout, this.guests, extras),
       isCron ? ['dns'] : guests.map(({ name }) => name),
     );
     const stage = (this.stage = this.home.stage);
@@ -195,6 +230,14 @@ export class House {
       await (typeof step === 'number' ? this.home.minutes(step) : this.home.step(step));
   }
 
+  /** The same with one poll a minute, which saves CPU time. */
+  async slowly(...steps: (string | number)[]): Promise<void> {
+    const { service } = this.home;
+    this.home.service = this.layout.startsWith('cron') ? 'check-and-failover --quiet' : ONE_POLL;
+    await this.step(...steps);
+    this.home.service = service;
+  }
+
   /** Runs a command at a terminal, where the owner tells the truth. */
   type(line: string, node = 'pve2'): ReturnType<typeof atTerminal> {
     const { home, stage } = this;
@@ -214,7 +257,8 @@ export class House {
   /** pve1 loses power, and the owner confirms the failover. `steps` come just before the command. */
   async failOver(...steps: string[]): Promise<void> {
     await this.step('kill pve1', 4);
-    if (this.layout === 'cron') await this.step('pvecm expected 1 on pve2', 0.5);
+    if (this.layout === 'cron' || this.extras.hasSecondVote === true)
+      await this.step('pvecm expected 1 on pve2', 0.5);
     await this.step(...steps);
     await this.type('failover --node pve1');
   }
