@@ -3,6 +3,7 @@
 import { remindOfKeptArchives } from '../../act/backup/archive-reminder.ts';
 import { checkJobCoverage } from '../../act/backup/job-coverage.ts';
 import { releaseBackups } from '../../act/backup/release.ts';
+import { findNewInstallations } from '../../act/boot/new-installations.ts';
 import { suspensionOf, type DecidedPoll, type RunResult } from '../../act/check-and-failover.ts';
 import { completeLateFailovers } from '../../act/failover/late-finish.ts';
 import { checkPairs } from '../../act/fence/check-pairs.ts';
@@ -85,6 +86,11 @@ export const CORE_TASKS: readonly HousekeepingTask[] = [
   },
   { name: 'read the plugs', needs: [], run: (s, run) => watchPlugs(s, run.observation) },
   { name: 'check the watchdogs', needs: [], run: (s, run) => watchWatchdogs(s, run.observation) },
+  {
+    name: 'look for new nodes',
+    needs: ['all guests'],
+    run: (s, run) => findNewInstallations(s, run.observation),
+  },
   { name: 'check the pairs', needs: [], run: (s, run) => checkPairs(s, run.observation) },
   {
     name: 'record the availability',
