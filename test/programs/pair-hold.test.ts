@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { HOLD_FILE, HOLD_TEXT, PAIR_FILE } from '../../lib/model/cluster/boot-hold.ts';
+import { HOLD_FILE, HOLD_FILES, PAIR_FILE } from '../../lib/model/cluster/hold-files.ts';
 import { tokenSecret } from '../secrets.ts';
 import { COMMAND } from '../support/e2e/stage.ts';
 import { tempFolder } from '../support/observe/probe-helpers.ts';
@@ -85,7 +85,7 @@ function machine(t: TestContext, name: string) {
     );
   const [hold, pair] = [join(dir, 'etc', HOLD_FILE), join(dir, 'etc', PAIR_FILE)];
   const assertHolds = (): void => {
-    assert.equal(readFileSync(hold, 'utf8'), HOLD_TEXT);
+    for (const file of HOLD_FILES) assert.equal(readFileSync(join(dir, 'etc', file.name), 'utf8'), file.text);
     assert.match(readFileSync(pair, 'utf8'), PAIR_LINE);
     assert.deepEqual([statSync(hold).uid, statSync(pair).uid], [0, 0]);
   };

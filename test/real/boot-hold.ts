@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import * as z from 'zod';
-import { removeHoldCommand } from '../../lib/model/cluster/boot-hold.ts';
+import { removeHoldCommand } from '../../lib/model/cluster/hold-files.ts';
 import type { Context } from './sequence.ts';
 
 /** After this time, a write to /etc/pve survives a power cut of all nodes. */

@@ -1,8 +1,8 @@
 /** Ends a boot hold at an operator's request. It waits for a witness, or for a peer on which ProxWarden does not run. */
 
+import { dueCopies, type DueCopy } from '../../decide/boot/boot-rule.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { twoNodesOf } from '../../decide/two-nodes/lone-node.ts';
-import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { readMembership } from '../../state/directory/members.ts';
 import { removeMarker } from '../../state/on-nodes/lone-record.ts';
 import { BlockedError, orUnknown } from '../../util/errors.ts';
@@ -11,8 +11,10 @@ import type { ActContext } from '../operation/context.ts';
 import { observeGuestsFresh } from '../operation/observe-fresh.ts';
 import { heldSince } from '../two-nodes/marker-rule.ts';
 import { recordNewerCopies } from '../two-nodes/newer-copies.ts';
-import { applyBootRule, askWitness, type BootResult } from './answer-hold.ts';
+import { applyBootRule } from './answer-hold.ts';
+import { askWitness } from './ask-witness.ts';
 import { heldMinority } from './held-node.ts';
+import { settle, type BootResult } from './settle.ts';
 
 /**
  * First turns onboot off for each guest of this node that runs on the peer, has a backup of a newer copy, or responds
@@ -23,7 +25,7 @@ export async function endHold(
   context: ActContext,
   { dryRun }: { readonly dryRun: boolean },
 ): Promise<string[]> {
-  const minority = heldMinority(context);
+  const minority = await heldMinority(context);
   if (minority === null) return endWaitForPeer(context, dryRun);
   return dryRun
     ? [wouldEnd(minority.node)]
@@ -40,30 +42,33 @@ async function endWaitForPeer(context: ActContext, dryRun: boolean): Promise<str
   if (dryRun) return [wouldEnd(node)];
   const unlisted = await recordNewerCopies(context, nodes);
   const guests = Object.values(inventory.guests);
-  const { clusters, probes } = await observeGuestsFresh(context, guests, { backups: false });
+  const observation = await observeGuestsFresh(context, guests, { backups: false });
   const onPeer = await orUnknown(api.netstat(other, { signal }), signal);
-  const view = clusters[cluster];
-  if (unlisted === null || onPeer === undefined || view?.quorate !== true)
+  if (unlisted === null || onPeer === undefined || observation.clusters[cluster]?.quorate !== true)
     throw new BlockedError(`the boot hold continues, because the running guests cannot be listed`, {
       hint: `run \`systemctl restart pveproxy pvedaemon\` on ${unlisted === null ? node : other}, then repeat the command`,
     });
-  const lines =
-    unlisted.length === 0 ? [] : [`the backups on ${listed(unlisted)} could not be checked for newer copies`];
-  for (const guest of guests) {
-    const isCopy = (vmid: number): boolean => mayHaveVmid(guest, cluster, vmid);
-    const isOnPeer = onPeer.some(isCopy) || state.read().containers[guest.name]?.current?.node === other;
-    if (!isOnPeer && probes[guest.name]?.some(({ ok }) => ok) !== true) continue;
-    for (const own of view.guests.filter((g) => g.node === node && isCopy(g.vmid))) {
-      const { onboot, status } = await api.guestDetail(node, own.vmid, { signal });
-      // An operator may have started the guest during the hold, and then the response is its own.
-      if (!onboot || (!isOnPeer && status === 'running')) continue;
-      const why = isOnPeer ? `${other} has another copy` : 'something else passes its checks';
-      await api.setConfig(node, own.vmid, { onboot: false }, { signal });
-      lines.push(`${guest.name}: ${guestLabel(own)} now has onboot=0, because ${why}`);
-    }
-  }
+  const situation = { inventory, observation, state: state.read(), now: runtime.clock.now() };
+  const nodeOfRival = ({ guest }: DueCopy): string | null =>
+    onPeer.some((vmid) => mayHaveVmid(guest, cluster, vmid)) ||
+    situation.state.containers[guest.name]?.current?.node === other
+      ? other
+      : null;
+  const { held, blocked } = await settle(
+    context,
+    { ...situation, nodeOfRival, doubtMs: 0, doubtAbout: () => `${other} has not checked`, isAnswered: true },
+    { cluster, node, absent: [], obeys: true },
+    dueCopies(situation, nodes, { isHolding: true }),
+  );
+  if (held[0] !== undefined) throw holdContinues(held[0].why);
   removeMarker(node);
-  return [...lines, hasEnded(node)];
+  return [
+    ...(unlisted.length === 0
+      ? []
+      : [`the backups on ${listed(unlisted)} could not be checked for newer copies`]),
+    ...blocked,
+    hasEnded(node),
+  ];
 }
 
 const wouldEnd = (node: string): string =>
@@ -85,9 +90,12 @@ export async function answerHoldNow(context: ActContext, isAnswered: boolean): P
       ? result.held[0]?.why
       : undefined
     : 'the guests cannot be listed';
-  if (why !== undefined)
-    throw new BlockedError(`the boot hold continues, because ${why}`, {
-      hint: 'run `systemctl restart pveproxy pvedaemon`, then repeat the command',
-    });
+  if (why !== undefined) throw holdContinues(why);
   return result;
+}
+
+function holdContinues(why: string): BlockedError {
+  return new BlockedError(`the boot hold continues, because ${why}`, {
+    hint: 'run `systemctl restart pveproxy pvedaemon`, then repeat the command',
+  });
 }

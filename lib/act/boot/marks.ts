@@ -53,14 +53,15 @@ async function listBackups(
   return (listed ?? []).filter(({ unfinished }) => unfinished === null).toSorted((a, b) => b.at - a.at);
 }
 
-/** Tells the failed node of a cluster, should it boot alone, that `copy` has taken over. It is safe to repeat. */
+/** Tells the failed node of a cluster or a mutual pair, should it boot alone, that `copy` has taken over. It is safe to repeat. */
 export async function markFailover(context: OperationContext, copy: AttemptCopy): Promise<void> {
   const { op, operations, guest, reporter, state } = context;
   const { action, data } = op;
   if (action === null || action.sourceAlive || data.volid === null || data.live?.since === undefined) return;
   const isClustered = (state.read().clusters[action.from.cluster]?.nodes.length ?? 0) > 1;
   // With `backup.copy`, the failed node cannot read this storage.
-  if (!isClustered || guest.backup.copy !== undefined || data.marked?.since === data.live.since) return;
+  const isRead = (isClustered || context.inventory.mutual !== undefined) && guest.backup.copy === undefined;
+  if (!isRead || data.marked?.since === data.live.since) return;
   const { since } = data.live;
   const mark: WitnessMark = {
     kind: 'replaced',

@@ -20,6 +20,8 @@ export interface ActContext {
   readonly reporter: Reporter;
   readonly slotSignal: SlotSignal;
   readonly signal: AbortSignal | undefined;
+  /** `unheardSince`: since when no target has accepted a message; null: one has. */
+  readonly notifier?: { unheardSince(): number | null } | undefined;
   /** Recorded in each journal that is created. */
   readonly requestedBy?: Requester | undefined;
   /** Timeouts remembered between polls. By default, each poll waits for them again. */

@@ -1,49 +1,67 @@
 /**
- * The boot rule (model/cluster/boot-hold.ts): which protected guests with onboot=1 a node may start after it has booted
- * without a majority of the nodes. Pure.
+ * The boot rule (model/cluster/boot-hold.ts): which protected guests may start on a node while another node has been
+ * absent since its boot. Pure.
  *
- * | the witness shows | usually | a router, or a guest of a mutual pair |
- * | --- | --- | --- |
- * | no newer copy | starts | starts |
- * | a newer copy | gets onboot=0 | the same, unless that copy's node is silent; then as below |
- * | nothing | waits for the owner | starts three minutes after the boot |
+ * | the witness shows | the guest |
+ * | --- | --- |
+ * | no newer copy | starts |
+ * | a newer copy | gets onboot=0; the gateway, and a pair's guest with onboot=1, only if that copy's node responds |
+ * | nothing | waits for the owner, unless the witness or the alert needs it, or the alert has failed for too long |
  */
 
-import { ANSWER_SECONDS } from '../../model/cluster/boot-hold.ts';
+import { ANSWER_SECONDS, MAX_SILENT_SECONDS } from '../../model/cluster/boot-hold.ts';
 import type { Startup } from '../../model/cluster/guest-config.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Copy } from '../../model/decision.ts';
+import { mayRestart } from '../../model/inventory/consent.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { probeHost } from '../../model/inventory/probe.ts';
 import type { Situation } from '../../model/situation.ts';
+import { maintenanceGate, pauseGate } from '../brakes/suspensions.ts';
 import { copiesOf, type Copies } from '../copies/find-copies.ts';
-import { networkRoleOf } from '../placement/recovery-order.ts';
+import { isStartedByProxWarden } from '../health/after-boot.ts';
+import { isNamedAsRouter } from '../placement/recovery-order.ts';
 import { hasResponded } from '../proof/failed-reads.ts';
 
-/** A copy of a protected guest that its node's `startall` would start. One that cannot be read may be such a copy. */
+/**
+ * What would start a copy. `node`: Proxmox VE, by onboot=1. `autostart`: ProxWarden, in place of that. `restart`: only
+ * ProxWarden, after failed checks.
+ */
+export type Starter = 'node' | 'autostart' | 'restart' | 'nothing';
+
 export interface DueCopy {
   readonly guest: ProtectedGuest;
   readonly copy: Copy;
   readonly copies: Copies;
+  readonly starter: Starter;
 }
 
 export interface BootCase extends Situation {
   /** The default gateways of the node. */
   readonly gateways: readonly string[];
-  readonly upMs: number;
+  /** The addresses that a storage needs which could not be listed, or an alert which could not be sent. */
+  readonly needed?: readonly string[];
+  /** For how long the node has been able to start guests during this boot. */
+  readonly doubtMs: number;
+  /** For how long no alert has arrived, while no absent node responds; absent: that is no reason to start. */
+  readonly unheardMs?: number | undefined;
   /** Why no witness rules out a newer copy; null: one does. */
   readonly doubtAbout: (due: DueCopy) => string | null;
+  /** An online node that has another copy of the guest, although the configs lack it; null: none. */
+  readonly nodeOfRival?: (due: DueCopy) => string | null;
   /** An operator has ruled out the failovers that no witness shows. */
   readonly isAnswered: boolean;
 }
 
 export type BootVerdict =
   | { readonly kind: 'start' }
+  /** It starts in spite of `why`. `needed`: the house or the question needs it. `unheard`: nobody can be asked. */
+  | { readonly kind: 'risk'; readonly why: string; readonly cause: 'needed' | 'unheard' }
   | { readonly kind: 'block'; readonly why: string }
-  /** `asksOwner`: the wait has no limit. */
+  /** `asksOwner`: the wait does not end by itself. */
   | { readonly kind: 'wait'; readonly why: string; readonly asksOwner: boolean };
 
-export interface HeldGuest {
+export interface HeldGuest extends Pick<DueCopy, 'starter'> {
   readonly name: string;
   readonly vmid: number;
   readonly startup: Startup | undefined;
@@ -51,35 +69,53 @@ export interface HeldGuest {
   readonly asksOwner: boolean;
 }
 
-/** `withCurrent`: each current copy counts, even if it runs or has onboot=0. */
+interface DueOptions {
+  /** The node's `startall` has yet to run. */
+  readonly isHolding: boolean;
+  /** Each current copy counts, even if it runs or nothing would start it. */
+  readonly withCurrent?: boolean;
+}
+
+/** The stopped copies on the node that something would start. One that cannot be read may be such a copy. */
 export function dueCopies(
   { inventory, observation, state }: Situation,
   { cluster, node }: Target,
-  withCurrent = false,
+  { isHolding, withCurrent = false }: DueOptions,
 ): DueCopy[] {
   return Object.values(inventory.guests).flatMap((guest) => {
     if (guest.mode !== 'protect') return [];
-    const copies = copiesOf(guest, observation, state.containers[guest.name]);
+    const record = state.containers[guest.name];
+    const copies = copiesOf(guest, observation, record);
     const { current, superseded, altered = [] } = copies;
     const isListed = ({ vmid }: Copy): boolean =>
       observation.clusters[cluster]?.guests.some((each) => each.node === node && each.vmid === vmid) === true;
+    const starterOf = (copy: Copy): Starter | null => {
+      const { onboot, status } = detailOfCopy(observation, copy) ?? {};
+      if (status === 'running') return null;
+      if (isHolding && onboot !== false) return 'node';
+      if (copy !== current) return null;
+      if (isStartedByProxWarden(guest, record, onboot)) return 'autostart';
+      return mayRestart(guest.failover) && record?.stoppedByHand == null ? 'restart' : null;
+    };
     return [...(current === null ? [] : [current]), ...superseded].flatMap((copy) => {
       if (copy.cluster !== cluster || copy.node !== node || altered.includes(copy) || !isListed(copy))
         return [];
-      const { onboot = true, status } = detailOfCopy(observation, copy) ?? {};
-      const isDue = (onboot && status !== 'running') || (withCurrent && copy === current);
-      return isDue ? [{ guest, copy, copies }] : [];
+      const starter = starterOf(copy) ?? (withCurrent && copy === current ? 'nothing' : null);
+      return starter === null ? [] : [{ guest, copy, copies, starter }];
     });
   });
 }
 
 export function decideBoot(boot: BootCase, due: DueCopy): BootVerdict {
-  const { inventory, observation, upMs, isAnswered } = boot;
-  const { guest, copy, copies } = due;
+  const { inventory, observation, gateways, isAnswered } = boot;
+  const { guest, copy, copies, starter } = due;
+  const rival = boot.nodeOfRival?.(due) ?? null;
+  if (rival !== null) return { kind: 'block', why: `${rival} has another copy` };
   const newer = copy === copies.current ? null : copies.current;
-  // Without the router, no alert would arrive. In a mutual pair, only guests that the network needs keep onboot=1.
-  const isNeeded = inventory.mutual !== undefined || isRouter(boot, due);
-  if (newer !== null && (!isNeeded || hasResponded(observation, newer)))
+  // In a mutual pair, only the guests that the network needs keep onboot=1.
+  const isPairsNetwork = inventory.mutual !== undefined && starter === 'node';
+  const isNetwork = isPairsNetwork || hasAddressIn(boot, due, gateways);
+  if (newer !== null && (!isNetwork || hasResponded(observation, newer)))
     return { kind: 'block', why: `${newer.node} has a newer copy` };
   const why = newer === null ? boot.doubtAbout(due) : `${newer.node} has a newer copy, and does not respond`;
   if (why === null) return { kind: 'start' };
@@ -88,22 +124,45 @@ export function decideBoot(boot: BootCase, due: DueCopy): BootVerdict {
     detailOfCopy(observation, copy)?.status !== 'running' &&
     observation.probes[guest.name]?.some(({ ok }) => ok) === true;
   if (isServed && isAnswered) return { kind: 'block', why: 'something else passes its checks' };
-  if (isServed && inventory.mutual === undefined) return { kind: 'wait', why, asksOwner: true };
-  const isOver = isAnswered || (isNeeded && upMs >= ANSWER_SECONDS * 1000);
-  return isOver ? { kind: 'start' } : { kind: 'wait', why, asksOwner: !isNeeded };
+  if (isAnswered) return { kind: 'start' };
+  return isServed && !isPairsNetwork
+    ? { kind: 'wait', why, asksOwner: true }
+    : decideInDoubt(boot, due, why, isNetwork);
 }
 
-function isRouter({ observation, gateways }: BootCase, { guest, copy }: DueCopy): boolean {
-  const addresses = [...(detailOfCopy(observation, copy)?.ips ?? []), ...guest.checks.map(probeHost)];
-  return networkRoleOf(guest) === 'router' || addresses.some((address) => gateways.includes(address));
+/** For a guest that nothing else serves, while neither a witness nor an operator has answered. */
+function decideInDoubt(boot: BootCase, due: DueCopy, why: string, isNetwork: boolean): BootVerdict {
+  const { needed = [], doubtMs, unheardMs = 0 } = boot;
+  const { guest, copy, starter } = due;
+  const at = { ...boot, container: guest.name, current: copy };
+  // No pause suspends onboot=1.
+  const isAtBoot = starter === 'node' || starter === 'autostart';
+  const mayStart = isAtBoot || (starter === 'restart' && (pauseGate(at) ?? maintenanceGate(at)) === null);
+  // A VM without a guest agent shows no address, so its name is the only hint.
+  const isNeeded = mayStart && (isNetwork || isNamedAsRouter(guest.name) || hasAddressIn(boot, due, needed));
+  if (isNeeded && doubtMs >= ANSWER_SECONDS * 1000) return { kind: 'risk', why, cause: 'needed' };
+  if (isAtBoot && unheardMs >= MAX_SILENT_SECONDS * 1000) return { kind: 'risk', why, cause: 'unheard' };
+  return { kind: 'wait', why, asksOwner: !isNeeded };
+}
+
+function hasAddressIn(
+  { observation, state }: Situation,
+  { guest, copy }: DueCopy,
+  hosts: readonly string[],
+): boolean {
+  return [
+    ...(detailOfCopy(observation, copy)?.ips ?? []),
+    ...guest.checks.map(probeHost),
+    ...Object.values(state.containers[guest.name]?.passedAt ?? {}),
+  ].some((address) => hosts.includes(address));
 }
 
 /**
  * The highest `startup` order that may start while these guests wait. A short wait keeps the order, since a witness
  * usually responds by then.
  */
-export function lastOrderToStart(held: readonly HeldGuest[], upMs: number): number {
-  return upMs >= ANSWER_SECONDS * 1000
+export function lastOrderToStart(held: readonly HeldGuest[], doubtMs: number): number {
+  return doubtMs >= ANSWER_SECONDS * 1000
     ? Infinity
     : Math.min(...held.map(({ startup }) => startup?.order ?? Infinity));
 }

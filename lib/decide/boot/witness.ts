@@ -1,10 +1,12 @@
 /** Decides whether a witness rules out that a guest was failed over while its node was off. Pure. */
 
+import type { Votes } from '../../model/cluster/local-node.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
+import type { State } from '../../model/state/state.ts';
 import { listed } from '../../util/text.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { peerClaim } from '../copies/peer-claim.ts';
@@ -26,12 +28,25 @@ export interface StorageWitness {
 /** Too short for another node to boot, take the guests over, and fail again. */
 const REBOOT_MS = 5 * MINUTE_MS;
 
-/** Null: the guest's backup storages would show a failover. */
+/** A script that lowers the votes at each boot has done so by then. */
+const SCRIPT_MS = 1.5 * MINUTE_MS;
+
+/** Whether an operator has given this node its quorum during this boot. A second vote or `two_node` is only a setting. */
+export function hasOperatorLoweredVotes({ ownNode }: State, votes: Votes | null, bootedAt: number): boolean {
+  const hasWaited = (ownNode?.lackedQuorumAt ?? -Infinity) - bootedAt >= SCRIPT_MS;
+  return hasWaited && votes !== null && votes.expected < votes.configured;
+}
+
+/** Null: the node was not away for long enough to miss a failover, or the guest's backup storages would show one. */
 export function doubtInCluster(
-  { observation, state }: Situation,
+  { observation, state, now }: Situation,
   { absent, backups, unlisted, unread, refusing, bootedAt }: StorageWitness,
   { guest, copy: { cluster, node } }: DueCopy,
 ): string | null {
+  const { quorum, polledAt = -Infinity } = state.ownNode ?? {};
+  const wasLast = quorum?.online.every((member) => !absent.includes(member)) === true;
+  // A node that has booted without its network has been away for longer than it was off.
+  if (wasLast && Math.abs(bootedAt - polledAt) <= REBOOT_MS && now - bootedAt <= REBOOT_MS) return null;
   const storages = backupStoragesIn(guest, cluster);
   const views = observation.clusters[cluster]?.storages ?? [];
   if (unread[0] !== undefined) return unread[0];
@@ -43,9 +58,7 @@ export function doubtInCluster(
   if (main !== undefined && !backups.some(({ storage }) => storage === main))
     return `${main} lists no backup`;
   const blind = storages.find((name) => !shared.includes(name) || refusing.includes(name));
-  const { quorum, polledAt = -Infinity } = state.ownNode ?? {};
-  const wasLast = quorum?.online.every((member) => !absent.includes(member)) === true;
-  if (blind === undefined || (wasLast && Math.abs(bootedAt - polledAt) <= REBOOT_MS)) return null;
+  if (blind === undefined) return null;
   return refusing.includes(blind)
     ? `${blind} cannot be written`
     : `${node} shares no backup storage with ${listed(absent)}`;

@@ -16,6 +16,18 @@ const RECENT_BOOT_MS = DAY_MS;
 /** How long a UPS may keep the nodes running after their guests were stopped. */
 const POWER_CUT_LEAD_MS = HOUR_MS;
 
+/** Whether ProxWarden starts the guest's current copy after a boot. `onboot`: that copy's, if it is known. */
+export function isStartedByProxWarden(
+  guest: ProtectedGuest,
+  record: GuestState | undefined,
+  onboot: boolean | undefined,
+): boolean {
+  return (
+    (guest.mode === 'protect' && guest.failover.autostart === 'proxwarden') ||
+    (record?.onbootBefore === 'on' && onboot === false)
+  );
+}
+
 /** The time of the boot, if the copy is stopped and has not been created, started or stopped since; otherwise null. */
 export function unusedSinceBoot(
   current: Copy,

@@ -28,6 +28,7 @@ export function correctFutureTimes(state: State, host: string, silent: readonly 
   if (isOwnClock) state.setBackFrom = polledAt;
   state.fenceConfirmed = {};
   delete state.recoveries;
+  delete state.ownNode?.lowering;
   const seenBefore = { ...state.lastSeenOnline };
   // The outbox uses the last second, so that no node seems to have responded after a message.
   moveBefore(eventTimes(state), now - 1000);
@@ -49,6 +50,8 @@ function eventTimes(state: State): StoredTime[] {
     ...timesIn(all(state.fenced), 'at', 'offAt'),
     ...timesIn([...all(state.powerCycles), ...all(state.suspectFences)], 'at'),
     ...timesIn(all(state.returned), 'at', 'outageAt'),
+    ...timesIn([state.ownNode], 'lackedQuorumAt'),
+    ...all(state.joinsReadAt).flatMap((table) => timesIn([table], ...Object.keys(table))),
     ...timesIn(all(state.nodeStops), 'seenAt', 'downAt', 'backAt'),
     ...timesIn([state.paused, ...all(state.maintenance)], 'since'),
     ...timesIn(needs, 'since', 'toldAt', 'dormantAt'),

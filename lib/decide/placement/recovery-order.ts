@@ -6,13 +6,19 @@ import { probeHost } from '../../model/inventory/probe.ts';
 import { byBootOrder } from './boot-order.ts';
 
 /** A VM without a guest agent shows no address, so its name is the only hint. */
-const ROUTER = /opnsense|pfsense|openwrt|vyos|ipfire|routeros|router|firewall/;
+const ROUTER_PRODUCT = /(?:^|[-_.])(?:opnsense|pfsense|openwrt|vyos|ipfire|routeros)\d*(?:$|[-_.])/;
+const ROUTER_WORD = /(?:^|[-_.])(?:router|firewall)\d*(?:$|[-_.])/;
 const NAME_SERVER = /pi-?hole|adguard|unbound|technitium|(?:^|-)dns\d*(?:-|$)/;
 const DNS_PORT = 53;
 
+/** Whether the name has a router's product name, or says nothing but `router`. `llm-router` is a web service. */
+export function isNamedAsRouter(name: string): boolean {
+  return ROUTER_PRODUCT.test(name) || ROUTER_WORD.exec(name)?.[0] === name;
+}
+
 /** What the guest's entry shows it to be; null: neither. */
 export function networkRoleOf({ name, checks }: ProtectedGuest): 'router' | 'name server' | null {
-  if (ROUTER.test(name)) return 'router';
+  if (ROUTER_PRODUCT.test(name) || ROUTER_WORD.test(name)) return 'router';
   const servesNames = checks.some(
     (check) => check.kind === 'dns' || (check.kind === 'tcp' && check.port === DNS_PORT),
   );

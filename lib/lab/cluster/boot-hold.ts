@@ -5,12 +5,33 @@ import { parseConfig } from '../guests/config.ts';
 import type { World } from '../world.ts';
 import { startAll } from './start-all.ts';
 
-/** How long the hold requires uninterrupted quorum, and how long it waits for a new answer, in seconds. */
-const SECONDS = { quorum: 15, answer: 180 } as const;
+/**
+ * How long the hold requires uninterrupted quorum, how long it waits for a new answer without and with a majority of the
+ * nodes, and how long a replaced guest waits, in seconds.
+ */
+const SECONDS = { quorum: 15, answer: 180, look: 75, replaced: 1800 } as const;
+
+/** The node's guests that a mark on their backups replaces, unless a backup or the config is newer than that. */
+function markedGuests({ cfs, storages }: World, node: string): number[] {
+  return cfs.list(node).filter((vmid) => {
+    const [, own = 0] = /^#proxwarden-lineage.* epoch=(\d+)/m.exec(cfs.read(node, vmid) ?? '') ?? [];
+    const listed = storages.archives.filter(
+      (one) =>
+        one.vmid === vmid && (one.node ?? node) === node && storages.lostSince(one.storage, node) === null,
+    );
+    return listed.some(({ notes, storage, at }) => {
+      const [, time = '', epoch = 0] = /\[ProxWarden: replaced at (\S+) by \S+ epoch (\d+)/.exec(notes) ?? [];
+      const isOvertaken = listed.some(
+        (one) => one.storage === storage && one.at > Math.max(at, Date.parse(time)),
+      );
+      return Number(epoch) > Number(own) && !isOvertaken;
+    });
+  });
+}
 
 /** Runs `startall` on a node that has booted, after its start delay and the boot hold, if it has them. */
 export function startGuests(world: World, node: string): void {
-  const { core, nodes, cfs } = world;
+  const { core, nodes, cfs, guests } = world;
   const state = nodes.get(node);
   if (state.separated) nodes.expectOne(node);
   const { bootedAt } = state;
@@ -19,13 +40,9 @@ export function startGuests(world: World, node: string): void {
     .some((vmid) => parseConfig(cfs.read(node, vmid) ?? '').values.get('lock') === 'backup');
   let [seconds, answeredAt, wasFew, sent, isStarting] = [0, 0, false, hasLock ? null : '', false];
   let seen: HoldAnswer | undefined;
+  let replaced: number[] | undefined;
 
-  const asks = (): boolean => {
-    const answer = state.answer?.bootedAt === bootedAt ? state.answer.guests : undefined;
-    if (answer !== seen) [seen, answeredAt] = [answer, seconds];
-    if (answer === 'all' || state.clearedBoot === bootedAt || seconds >= answeredAt + SECONDS.answer)
-      return false;
-    const vmids = answer?.vmids ?? [];
+  const start = (vmids: readonly number[]): true => {
     if (vmids.join() !== sent) {
       [sent, isStarting] = [vmids.join(), true];
       const release = (): void => void (isStarting = false);
@@ -33,15 +50,33 @@ export function startGuests(world: World, node: string): void {
     }
     return true;
   };
+  const holdsReplaced = (): boolean => {
+    const marked = (replaced ??= markedGuests(world, node));
+    const isWaiting = (vmid: number): boolean =>
+      parseConfig(cfs.read(node, vmid) ?? '').values.get('onboot') === '1' &&
+      guests.copy(node, vmid) === undefined;
+    return (
+      marked.some(isWaiting) &&
+      seconds < answeredAt + SECONDS.replaced &&
+      start(cfs.list(node).filter((vmid) => !marked.includes(vmid)))
+    );
+  };
+  const asks = (limit: number, ifSilent = (): boolean => false): boolean => {
+    const answer = state.answer?.bootedAt === bootedAt ? state.answer.guests : undefined;
+    if (answer !== seen) [seen, answeredAt] = [answer, seconds];
+    if (answer === 'all' || state.clearedBoot === bootedAt) return false;
+    return seconds < answeredAt + limit ? start(answer?.vmids ?? []) : ifSilent();
+  };
   const waits = (): boolean => {
     if (!state.bootHold || state.separated) return false;
-    if (nodes.standalone) return asks();
-    const isFew = 2 * nodes.onlineFor(node).size <= nodes.all().filter(({ removed }) => !removed).length;
-    if (isFew !== wasFew) [seconds, answeredAt, wasFew] = [0, 0, isFew];
-    if (nodes.quorate(node))
-      return state.isMarked?.() === true || seconds < SECONDS.quorum || (isFew && asks());
-    [seconds, answeredAt] = [-1, 0];
-    return true;
+    if (nodes.standalone) return asks(SECONDS.answer);
+    const [online, all] = [nodes.onlineFor(node).size, nodes.all().filter(({ removed }) => !removed).length];
+    const isFew = 2 * online <= all;
+    if (isFew !== wasFew) [seconds, answeredAt, wasFew, replaced] = [0, 0, isFew, undefined];
+    if (!nodes.quorate(node)) [seconds, answeredAt, replaced] = [-1, 0, undefined];
+    if (seconds < 0 || state.isMarked?.() === true || seconds < SECONDS.quorum) return true;
+    if (isFew) return asks(SECONDS.answer, holdsReplaced);
+    return online < all && state.hasProxWarden === true && asks(SECONDS.look);
   };
   const hold = (): void => {
     if (state.power === 'off' || state.goingDown || state.bootedAt !== bootedAt) return;

@@ -4,7 +4,9 @@ import type { World } from '../world.ts';
 
 /** Only for a node with quorum, which sees the live database. */
 export function localNodeOf({ nodes, cfs, core, guests, storages }: World, node: string): LocalNode {
+  nodes.get(node).hasProxWarden = true;
   return {
+    votes: () => nodes.votes.countedOn(node),
     isHolding: () => nodes.get(node).bootHold && nodes.get(node).clearedBoot !== nodes.get(node).bootedAt,
     answerHold(_dir, answer) {
       nodes.get(node).answer = { bootedAt: nodes.get(node).bootedAt, guests: answer };

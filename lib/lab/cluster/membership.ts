@@ -17,7 +17,7 @@ export class Membership {
   readonly standalone: boolean;
   /** The time to detect the loss of a node in this release of Proxmox VE. */
   protected readonly loss: number;
-  protected readonly votes: Votes;
+  readonly votes: Votes;
   /** Whether each node has quorum according to /cluster/status, which is updated only when nodes join or leave. */
   readonly #told = new Map<string, boolean>();
   protected readonly core: Core;

@@ -44,6 +44,8 @@ export interface NodeState {
   bootHold: boolean;
   /** The boot, by its `bootedAt`, during which the hold has ended or needs no answer. */
   clearedBoot: number;
+  /** ProxWarden has run on this node. */
+  hasProxWarden?: boolean;
   /** ProxWarden's last answer to the hold, and the boot during which it was given. */
   answer?: { readonly bootedAt: number; readonly guests: HoldAnswer };
   /** Asked in each second of the hold with quorum. While it is true, the hold does not end. */

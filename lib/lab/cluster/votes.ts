@@ -39,6 +39,15 @@ export class Votes {
     return given > expected / 2;
   }
 
+  /** What corosync expects on the node, and the sum of the nodes' votes in corosync.conf. */
+  countedOn(node: string): { readonly expected: number; readonly configured: number } {
+    const configured = this.#sum([...this.#byNode.keys()]);
+    return {
+      expected: (this.#alone.has(node) ? 1 : configured) + (this.device === null ? 0 : 1),
+      configured,
+    };
+  }
+
   /** `pvecm expected 1`. The QDevice's vote is still expected, so this has no effect while the QDevice is offline. */
   expectOne(node: string): void {
     this.#alone.add(node);

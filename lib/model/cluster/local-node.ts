@@ -4,6 +4,13 @@ export type ConfigFiles = Readonly<Record<string, string>>;
 /** The guests that the boot hold may start. A list is valid until the hold takes ProxWarden for silent. */
 export type HoldAnswer = 'all' | { readonly vmids: readonly number[]; readonly at: number };
 
+export interface Votes {
+  /** What corosync expects now. That includes a QDevice's vote. */
+  readonly expected: number;
+  /** The votes of the nodes in corosync.conf. */
+  readonly configured: number;
+}
+
 /** What ProxWarden does on its own node without the API, so that it needs no token and no inventory. Throws StateError. */
 export interface LocalNode {
   /**
@@ -11,6 +18,8 @@ export interface LocalNode {
    * begun. The hold of 0.11.0 reads only markers.
    */
   isHolding(reads?: 'answers' | 'markers'): boolean;
+  /** Null: corosync does not respond. */
+  votes(): Votes | null;
   /** `dir`: the local state directory. */
   answerHold(dir: string, answer: HoldAnswer): void;
   /** The configs of all nodes' guests, and the other files that an operator commonly edits. */

@@ -8,6 +8,8 @@ export const OwnNode = z.object({
   quorum: z.object({ bootedAt: z.number(), online: z.array(z.string()) }).optional(),
   /** The node's last poll according to the shared state. A shared state that lacks it has gone back in time. */
   polledAt: z.number().optional(),
+  /** The last poll at which the node had no quorum. */
+  lackedQuorumAt: z.number().optional(),
   /** While the node works from its record: the digest of the shared state at which that began. */
   forkedFrom: z.string().optional(),
   /** The journal of `pvecm expected 1`, which is written before that command is sent. */

@@ -56,6 +56,8 @@ export interface Notifier {
   undelivered(): readonly Notice[];
   /** Whether one of them is still urgent. Beside other targets, `proxmox` does not count: many homes cannot send mail. */
   hasStuckAlert(): boolean;
+  /** Since when all targets that get alerts have failed; null: one has not. A reminder repeats what has arrived. */
+  unheardSince(): number | null;
   /** The error messages since the last call. */
   failures(): readonly string[];
 }
@@ -274,6 +276,16 @@ export function createNotifier({
         stuck.length > 0 &&
         asOfNow(stuck.map(({ notice }) => notice)).some(({ urgency }) => urgency === 'urgent')
       );
+    },
+    unheardSince() {
+      const failed = failedEntries().filter(({ notice }) => notice.about?.since === undefined);
+      const times = main
+        .filter(({ topics }) => topics.includes('needs-person'))
+        .map(({ name }) =>
+          Math.min(...failed.flatMap(({ target, notice }) => (target === name ? notice.at : []))),
+        );
+      const since = Math.max(0, ...times);
+      return since === Infinity ? null : since;
     },
     failures: () => [...new Set(failures.splice(0))],
   };

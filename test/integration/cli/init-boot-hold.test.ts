@@ -7,7 +7,7 @@ import { offerBootHold } from '../../../lib/features/setup/cli/init/boot-hold.ts
 import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import { uninstallFromCluster } from '../../../lib/features/setup/cli/uninstall-cluster.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
-import { installHoldCommand, removeHoldCommand } from '../../../lib/model/cluster/boot-hold.ts';
+import { installHoldCommand, removeHoldCommand } from '../../../lib/model/cluster/hold-files.ts';
 import { withBlocks } from '../../support/harness/inventory.ts';
 import { perform } from '../../support/harness/steps.ts';
 import { stageOf } from '../../support/reads/play.ts';

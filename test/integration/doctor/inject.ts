@@ -5,7 +5,7 @@ import { fenceFingerprint } from '../../../lib/decide/nodes/verified-fences.ts';
 import type { FindingId } from '../../../lib/features/doctor/decide/facts.ts';
 import type { ContainerSpec, StorageSpec } from '../../../lib/lab/spec.ts';
 import type { LabResponse } from '../../../lib/lab/types.ts';
-import { HOLD_INSTALLED } from '../../../lib/model/cluster/boot-hold.ts';
+import { HOLD_INSTALLED } from '../../../lib/model/cluster/hold-files.ts';
 import { formatLineage, PROXWARDEN_TAG } from '../../../lib/model/copies/lineage.ts';
 import type { Trap } from '../../support/harness/staged-lab.ts';
 import { healthyInventory, healthyWorld, print, type DoctorSetup } from './run-doctor.ts';

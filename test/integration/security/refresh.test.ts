@@ -1,15 +1,16 @@
 /** What an upgrade of the package does to the installed units and the boot hold. */
 
 import assert from 'node:assert/strict';
-import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { RELEASED_HOLDS } from '../../../lib/features/setup/install/hold.ts';
 import { managedFileStatus, writeManagedFile } from '../../../lib/features/setup/install/managed-files.ts';
 import { addPairHold, lacksPairHold, removePairHold } from '../../../lib/features/setup/install/pair-hold.ts';
-import { refreshFiles, RELEASED_HOLDS } from '../../../lib/features/setup/install/refresh.ts';
+import { refreshFiles } from '../../../lib/features/setup/install/refresh.ts';
 import { serviceFiles, type ServiceConfig } from '../../../lib/features/setup/install/service-files.ts';
 import { fileDigest } from '../../../lib/inventory/read/clone.ts';
-import { HOLD_FILE, HOLD_TEXT, PAIR_FILE } from '../../../lib/model/cluster/boot-hold.ts';
+import { HOLD_FILE, HOLD_FILES, PAIR_FILE, SCRIPT_FILE } from '../../../lib/model/cluster/hold-files.ts';
 import { tempFolder } from '../../support/observe/probe-helpers.ts';
 
 const JOB: ServiceConfig = {
@@ -59,27 +60,36 @@ test('a refresh replaces a released boot hold, keeps an edited one, and installs
   const etc = tempFolder(t);
   const [dir, hold] = [join(etc, 'systemd/system'), join(etc, HOLD_FILE)];
   assert.deepEqual([refreshFiles(dir, JOB.program), readdirSync(etc)], [NOTHING, []]);
-  for (const release of ['c18a7e07', '6b7da8f78']) {
+  for (const release of ['c18a7e07', '6b7da8f78', 'ce123b2d1']) {
+    rmSync(join(etc, SCRIPT_FILE), { force: true });
     cpSync(`test/integration/state/read-back/${release}/proxwarden-boot-hold.conf`, hold);
-    refreshFiles(dir, JOB.program);
-    assert.equal(readFileSync(hold, 'utf8'), HOLD_TEXT);
+    assert.deepEqual(refreshFiles(dir, JOB.program), { written: [join(etc, SCRIPT_FILE), hold], kept: [] });
   }
-  const digest = fileDigest(hold) ?? '';
-  assert.ok(RELEASED_HOLDS.includes(digest), `add ${digest} to RELEASED_HOLDS, for the next upgrade`);
-  writeFileSync(hold, `${HOLD_TEXT}# mine\n`);
-  assert.deepEqual(refreshFiles(dir, JOB.program), { written: [], kept: [hold] });
+  for (const { name, text } of HOLD_FILES) {
+    const path = join(etc, name);
+    assert.equal(readFileSync(path, 'utf8'), text);
+    const digest = fileDigest(path) ?? '';
+    assert.ok(RELEASED_HOLDS.includes(digest), `add ${digest} to RELEASED_HOLDS, for the next upgrade`);
+    appendFileSync(path, '# mine\n');
+    assert.deepEqual(refreshFiles(dir, JOB.program), { written: [], kept: [path] });
+    writeFileSync(path, text);
+  }
 });
 
 test('the hold of a mutual pair is added once, and removed unless it was edited', (t) => {
   const etc = tempFolder(t);
   const [dir, hold, pair] = [join(etc, 'systemd/system'), join(etc, HOLD_FILE), join(etc, PAIR_FILE)];
+  const script = join(etc, SCRIPT_FILE);
   assert.equal(lacksPairHold(dir), false, 'this is no node');
   mkdirSync(join(etc, 'pve'));
   assert.deepEqual([lacksPairHold(dir), removePairHold(dir)], [true, []]);
-  assert.deepEqual([addPairHold(dir, '/srv/100% a'), addPairHold(dir, '/srv/100% a')], [[hold, pair], []]);
-  assert.deepEqual([lacksPairHold(dir), readFileSync(hold, 'utf8')], [false, HOLD_TEXT]);
+  assert.deepEqual(
+    [addPairHold(dir, '/srv/100% a'), addPairHold(dir, '/srv/100% a')],
+    [[script, hold, pair], []],
+  );
+  assert.equal(lacksPairHold(dir), false);
   assert.match(readFileSync(pair, 'utf8'), /^Environment="PROXWARDEN_PAIR_STATE=\/srv\/100%% a"$/m);
-  assert.deepEqual(removePairHold(dir), [hold, pair]);
+  assert.deepEqual(removePairHold(dir), [hold, script, pair]);
 
   addPairHold(dir, '/srv/state');
   appendFileSync(hold, '# mine\n');

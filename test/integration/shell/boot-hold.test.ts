@@ -1,99 +1,27 @@
-/** Runs the boot hold's script in a real sh. A fake `sleep` counts the seconds and changes the node meanwhile. */
+/** Runs the boot hold's script in a real sh. hold-marks.test.ts has its search of the backups. */
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
+import { test } from 'node:test';
 import { systemNode } from '../../../lib/cli/local-node.ts';
 import {
   ANSWER_FILE,
-  BOOT_ID,
   CLEARED_FILE,
-  HOLD_FILE,
-  HOLD_INSTALLED,
-  HOLD_OUTDATED,
-  HOLD_TEXT,
-  PAIR_VARIABLE,
   LONE_RECORD,
   MARKER_PREFIX,
 } from '../../../lib/model/cluster/boot-hold.ts';
-import type { ShellCommand } from '../../../lib/model/runtime.ts';
-import { rootShell } from '../../../lib/shell/ssh.ts';
-import { scratchFolder } from '../../scratch.ts';
-
-const THIS_BOOT = '0b1e7c52-9d0a-4c1f-8f6e-3a5d2c7b9e10';
-const PROGRAMS = {
-  sleep: `n=$(($(cat seconds) + 1)); echo $n >seconds; [ $n -lt 400 ] || kill $PPID; [ ! -e at-$n ] || . ./at-$n`,
-  // pmxcfs shows quorum in the mode of a link, which no other file system can.
-  ls: `[ -L "$2" ] || exit 2; if [ -e quorate ]; then echo lrwxr-xr-x; else echo lr-xr-xr-x; fi`,
-  pgrep: `cat pmxcfs`,
-  systemctl: `echo "$@" >>"$(dirname "$0")/systemctl.log"`,
-  pct: '',
-  pvesh: `echo "$(cat seconds) $*" >>pvesh.log`,
-};
-
-function clusterNode(t: TestContext) {
-  const dir = scratchFolder('hold');
-  t.after(() => rmSync(dir, { recursive: true }));
-  for (const path of [
-    'bin',
-    'etc/pve/nodes',
-    'etc/corosync',
-    'etc/pve/proxwarden',
-    'var/lib/proxwarden/record',
-    'my state',
-    'run',
-    'proc/sys/kernel/random',
-  ])
-    mkdirSync(join(dir, path), { recursive: true });
-  for (const [name, text] of Object.entries(PROGRAMS))
-    writeFileSync(join(dir, 'bin', name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-  for (const path of ['etc/pve', 'etc/corosync']) writeFileSync(join(dir, path, 'corosync.conf'), '');
-  symlinkSync('nodes', join(dir, 'etc/pve/local'));
-  writeFileSync(join(dir, 'pmxcfs'), '812 /usr/bin/pmxcfs\n');
-  writeFileSync(join(dir, 'seconds'), '0');
-  writeFileSync(join(dir, 'pvesh.log'), '');
-  writeFileSync(join(dir, BOOT_ID), `${THIS_BOOT}\n`);
-  writeFileSync(join(dir, 'etc/pve/.members'), '"a": { "online": 1}\n"b": { "online": 1}\n');
-  const path = `${join(dir, 'bin')}:/usr/bin:/bin`;
-  const order = (kind: Extract<ShellCommand['kind'], 'greet' | `${string}-hold`>) =>
-    rootShell(
-      { shell: { kind: 'local' }, node: hostname().split('.')[0] ?? '', host: 'localhost', order: { kind } },
-      { path, pmxcfs: join(dir, 'etc/pve') },
-    );
-  return { dir, path, order, file: join(dir, 'etc', HOLD_FILE) };
-}
-
-interface BootOptions {
-  /** The text of the drop-in; default: the current one. */
-  readonly hold?: string;
-  readonly env?: Readonly<Record<string, string>>;
-  readonly before?: (dir: string) => void;
-}
-
-/** Boots with `events`, which are shell commands by second. Returns when the guests start, and the hold's log. */
-async function boot(
-  t: TestContext,
-  events: Readonly<Record<number, string>>,
-  { hold, env, before }: BootOptions = {},
-) {
-  const { dir, path, order, file } = clusterNode(t);
-  await order('install-hold');
-  before?.(dir);
-  for (const [second, text] of Object.entries(events)) writeFileSync(join(dir, `at-${second}`), text);
-  const [, script = ''] =
-    /^ExecStartPre=-\/bin\/sh -c "([^"'\\%]*)"$/m.exec(hold ?? readFileSync(file, 'utf8')) ?? [];
-  const asRun = script.replaceAll('$$', '$').replaceAll(/\/(etc|var|run|proc)\//g, '$1/');
-  const log = execFileSync('/bin/sh', ['-c', asRun], {
-    cwd: dir,
-    env: { PATH: path, ...env },
-    encoding: 'utf8',
-  });
-  const read = (name: string): string => readFileSync(join(dir, name), 'utf8').trim();
-  return { second: Number(read('seconds')), log: log.trim().split('\n'), started: read('pvesh.log'), dir };
-}
+import {
+  HOLD_FILE,
+  HOLD_FILES,
+  HOLD_INSTALLED,
+  HOLD_OUTDATED,
+  PAIR_VARIABLE,
+  SCRIPT_FILE,
+} from '../../../lib/model/cluster/hold-files.ts';
+import { ALONE, boot, clusterNode, members, STARTALL, THIS_BOOT } from './booting-node.ts';
 
 test('guests start after 15 s of quorum, and the log has one line for each reason to wait', async (t) => {
   const { second, log } = await boot(t, { 40: 'touch quorate' });
@@ -110,12 +38,8 @@ test('guests start after 15 s of quorum, and the log has one line for each reaso
   );
 });
 
-const members = (...online: number[]): string =>
-  `printf '"n": { "id": 1, "online": %s}\\n' ${online.join(' ')} >etc/pve/.members`;
-const ALONE = `touch quorate; ${members(1, 0)}`;
 const answer = (guests: string, { at = 1, id = THIS_BOOT, dir = 'var/lib/proxwarden' } = {}): string =>
   `echo '${id}:${at}:${guests}' >'${dir}/${ANSWER_FILE}'`;
-const STARTALL = '--nooutput create /nodes/localhost/startall --vms 999999999,';
 
 for (const [title, events, second] of [
   ['a node without a majority of the nodes waits for the answer', { 1: ALONE, 40: answer('all') }, 40],
@@ -134,7 +58,14 @@ for (const [title, events, second] of [
     { 1: `${ALONE}; ${answer('all')}`, 14: members(1, 1) },
     29,
   ],
-  ['two of three nodes need no answer', { 1: `touch quorate; ${members(1, 0, 1)}` }, 16],
+  [
+    'two of three nodes wait for one look',
+    { 1: `touch quorate; ${members(1, 0, 1)}`, 20: answer('all') },
+    20,
+  ],
+  ['two of three nodes wait for it only briefly', { 1: `touch quorate; ${members(1, 0, 1)}` }, 76],
+  ['they do not wait without ProxWarden', { 1: `touch quorate; ${members(1, 0, 1)}; rm -r var/lib/*` }, 16],
+  ['all three nodes do not wait', { 1: `touch quorate; ${members(1, 1, 1)}` }, 16],
   ['two of four nodes need one', { 1: `touch quorate; ${members(1, 0, 1, 0)}`, 30: answer('all') }, 30],
   ['root can end the wait', { 1: ALONE, 30: `touch .${CLEARED_FILE}` }, 30],
 ] as const)
@@ -159,7 +90,6 @@ test('an answer cannot pass options or commands to root', async (t) => {
 
 test("an interrupted backup's lock is removed before any answer", async (t) => {
   const before = (dir: string): void => {
-    mkdirSync(join(dir, 'etc/pve/nodes/lxc'));
     writeFileSync(join(dir, 'etc/pve/nodes/lxc/101.conf'), 'onboot: 1\nlock: backup\n');
   };
   assert.equal((await boot(t, { 1: ALONE, 30: answer('all') }, { before })).started, `16 ${STARTALL}`);
@@ -195,18 +125,24 @@ test('the hold reads the list that the program writes, and the program sees its 
   assert.deepEqual([started, systemNode(dir).isHolding()], [`16 ${STARTALL}102,104`, false]);
 });
 
-test('a hold without the boot rule is not answered, starts its guests as before, and counts as outdated', async (t) => {
-  const hold = readFileSync('test/integration/state/read-back/6b7da8f78/proxwarden-boot-hold.conf', 'utf8');
-  assert.equal((await boot(t, { 1: ALONE }, { hold })).second, 16);
-  const { dir, order, file } = clusterNode(t);
-  await order('install-hold');
-  writeFileSync(file, hold);
-  const output = `${HOLD_INSTALLED}\n${HOLD_OUTDATED}`;
-  assert.deepEqual(
-    [systemNode(dir).isHolding(), await order('greet')],
-    [false, { kind: 'ended', exitCode: 0, output }],
-  );
-});
+const releasedHold = (commit: string): string =>
+  readFileSync(`test/integration/state/read-back/${commit}/proxwarden-boot-hold.conf`, 'utf8');
+
+for (const [release, commit, isAnswered] of [
+  ['0.11.0', '6b7da8f78', false],
+  ['0.12.0', 'ce123b2d1', true],
+] as const)
+  test(`the hold of ${release} counts as outdated, and the program sees what it waits for`, async (t) => {
+    const { dir, order, file } = clusterNode(t);
+    await order('install-hold');
+    writeFileSync(file, releasedHold(commit));
+    rmSync(join(dir, 'etc', SCRIPT_FILE));
+    const output = `${HOLD_INSTALLED}\n${HOLD_OUTDATED}`;
+    assert.deepEqual(
+      [systemNode(dir).isHolding(), systemNode(dir).isHolding('markers'), await order('greet')],
+      [isAnswered, true, { kind: 'ended', exitCode: 0, output }],
+    );
+  });
 
 const MARKER = `.${MARKER_PREFIX}${hostname().split('.')[0] ?? ''}`;
 const member = (name: string, online: number): string =>
@@ -245,16 +181,10 @@ for (const [title, events, second] of [
 ] as const)
   test(title, async (t) => assert.equal((await boot(t, events)).second, second));
 
-for (const release of ['0.11.0', 'this release'])
-  test(`the hold of ${release} waits for a marker, and the program sees that`, async (t) => {
-    const older = 'test/integration/state/read-back/6b7da8f78/proxwarden-boot-hold.conf';
-    const hold = release === '0.11.0' ? readFileSync(older, 'utf8') : HOLD_TEXT;
-    const before = (dir: string): void => {
-      writeFileSync(join(dir, 'etc', HOLD_FILE), hold);
-      assert.equal(systemNode(dir).isHolding('markers'), true);
-    };
-    assert.equal((await boot(t, { 1: MARKED, 30: `rm ${MARKER}` }, { before })).second, 30);
-  });
+test('the program sees that the hold waits for a marker', async (t) => {
+  const before = (dir: string): void => assert.equal(systemNode(dir).isHolding('markers'), true);
+  assert.equal((await boot(t, { 1: MARKED, 30: `rm ${MARKER}` }, { before })).second, 30);
+});
 
 test('a hold that was installed on a running node does not count as waiting', async (t) => {
   const { dir, order } = clusterNode(t);
@@ -287,12 +217,38 @@ test('a root shell installs, finds and removes the hold, and the stock ExecStart
     [quiet, quiet, quiet],
   );
   assert.deepEqual(await order('greet'), { ...quiet, output: HOLD_INSTALLED });
+  for (const { name, text } of HOLD_FILES) assert.equal(readFileSync(join(dir, 'etc', name), 'utf8'), text);
   // An empty assignment would clear the list.
   assert.match(readFileSync(file, 'utf8'), /^\[Service\]\nExecStartPre=-\S.*\nExecStopPost=-\S.*\n$/);
   assert.deepEqual([await order('remove-hold'), await order('greet')], [quiet, quiet]);
-  assert.equal(existsSync(file), false);
+  assert.deepEqual(
+    [HOLD_FILE, SCRIPT_FILE].filter((name) => existsSync(join(dir, 'etc', name))),
+    [],
+  );
   assert.equal(readFileSync(join(dir, 'bin/systemctl.log'), 'utf8'), 'daemon-reload\n'.repeat(3));
 });
+
+for (const [setup, config, expected, configured] of [
+  ['one vote each', [1, 1], 2, 2],
+  ['lowered votes', [1, 1], 1, 2],
+  ['a second vote', [2, 1], 3, 3],
+  ['a node without a vote', [1, 0], 1, 1],
+] as const)
+  test(`a node reads the votes of a cluster with ${setup}`, (t) => {
+    const { dir } = clusterNode(t);
+    const nodes = config.map((votes) => `  node {\n    name: a\n    quorum_votes: ${votes}\n  }\n`);
+    writeFileSync(
+      join(dir, 'etc/pve/corosync.conf'),
+      `nodelist {\n${nodes.join('')}}\n# expected_votes: 9\n`,
+    );
+    assert.equal(systemNode(dir).votes(), null);
+    mkdirSync(join(dir, 'usr/sbin'), { recursive: true });
+    const output = `Expected votes:   ${expected}\nHighest expected: 7\nTotal votes:      1`;
+    writeFileSync(join(dir, 'usr/sbin/corosync-quorumtool'), `#!/bin/sh\necho '${output}'\n`, {
+      mode: 0o755,
+    });
+    assert.deepEqual(systemNode(dir).votes(), { expected, configured });
+  });
 
 test('a node reads its configs, also in the gap of a rename, and its running guests and volumes', async (t) => {
   const { dir } = clusterNode(t);

@@ -1,7 +1,8 @@
 /** The boot hold never keeps a node from starting its guests, or from shutting down. */
 
 import assert from 'node:assert/strict';
-import { ANSWER_SECONDS, HOLD_FILE, HOLD_SECONDS } from '../../../lib/model/cluster/boot-hold.ts';
+import { ANSWER_SECONDS, HOLD_SECONDS } from '../../../lib/model/cluster/boot-hold.ts';
+import { HOLD_FILE } from '../../../lib/model/cluster/hold-files.ts';
 import { expectLog, installHold, untilHeld, WRITEBACK_SECONDS } from '../boot-hold.ts';
 import { CLUSTER } from '../proxwarden.ts';
 import { Sequence } from '../sequence.ts';

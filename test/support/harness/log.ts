@@ -1,6 +1,10 @@
 /** The log of a scenario: the time, source and text of each line, without values that differ between machines. */
 
 import type { LabEvent } from '../../../lib/lab/types.ts';
+import { installHoldCommand } from '../../../lib/model/cluster/hold-files.ts';
+
+/** integration/shell/boot-hold runs these hundred lines. */
+const INSTALL_HOLD = installHoldCommand();
 
 const START = Date.UTC(2026, 10, 22, 12, 0, 0);
 
@@ -24,7 +28,8 @@ export class Log {
 
   /** Adds a message from `at` (epoch ms of the lab). Further lines are aligned. */
   add(at: number, who: string, said: string): void {
-    const text = who !== 'err' || this.#gates ? said : said.replaceAll(/\n {2}pass {2}.*/g, '');
+    const shown = said.replace(INSTALL_HOLD, 'the commands that install the boot hold');
+    const text = who !== 'err' || this.#gates ? shown : shown.replaceAll(/\n {2}pass {2}.*/g, '');
     this.#plan = /^to execute this plan .* --plan ([0-9a-f]{12})/.exec(text)?.[1] ?? this.#plan;
     const lines = this.#normal(text).split('\n');
     lines.forEach((line, index) => {

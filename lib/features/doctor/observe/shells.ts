@@ -1,6 +1,6 @@
 /** Tests whether ProxWarden can open a root shell on the nodes. Only the shell's greeting is exchanged. */
 
-import { HOLD_INSTALLED, HOLD_OUTDATED } from '../../../model/cluster/boot-hold.ts';
+import { HOLD_INSTALLED, HOLD_OUTDATED } from '../../../model/cluster/hold-files.ts';
 import { QDEVICE_STOPPED_MARKER } from '../../../model/cluster/two-node.ts';
 import type { Cluster } from '../../../model/inventory/inventory.ts';
 import type { Runtime } from '../../../model/runtime.ts';

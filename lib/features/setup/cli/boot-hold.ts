@@ -2,7 +2,7 @@
 
 import type { Invocation } from '../../../cli/command.ts';
 import { printErr } from '../../../cli/terminal/print.ts';
-import { installHoldCommand, removeHoldCommand } from '../../../model/cluster/boot-hold.ts';
+import { installHoldCommand, removeHoldCommand } from '../../../model/cluster/hold-files.ts';
 import type { Cluster } from '../../../model/inventory/inventory.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import { PveError } from '../../../util/errors.ts';
@@ -86,7 +86,7 @@ export async function removeBootHolds(
   return change.done;
 }
 
-/** Explains the command that is left to an operator. The caller prints the command itself, on one unbroken line. */
+/** Explains the command that is left to an operator. The caller prints the command itself, without wrapping it. */
 export function manualStepLines({ left }: BootHoldResult, purpose: string): string[] {
   return [
     ...left.flatMap(({ node, why }) => (why === null ? [] : [`The root shell on ${node} failed: ${why}`])),

@@ -4,20 +4,12 @@
  */
 
 import { join } from 'node:path';
-import { fileDigest } from '../../../inventory/read/clone.ts';
-import { HOLD_FILE, HOLD_TEXT } from '../../../model/cluster/boot-hold.ts';
 import { SERVICE_FILES } from '../../../system/service-paths.ts';
 import { BlockedError, trySyscall } from '../../../util/errors.ts';
 import { readRegularText } from '../../../util/read-file.ts';
-import { managedFileStatus, writeManagedFile, writeSystemFile } from './managed-files.ts';
+import { editedHoldFiles, etcOf, hasHold, updateHold } from './hold.ts';
+import { managedFileStatus, writeManagedFile } from './managed-files.ts';
 import { serviceFiles, SYNC_FILES, type ServiceConfig, type SyncConfig } from './service-files.ts';
-
-/** The SHA-256 of the boot hold of each release. The hold has no managed header, since operators also paste it. */
-export const RELEASED_HOLDS: readonly string[] = [
-  'f8b52f2b98ac0efac34110c6c64ed587a5af5a9a6b876fcd08a96896ceea0194',
-  '1d4f1c506cfce791fb85cf1b98ad9dcb9f898c4c842b6300a1fa7d1c33f023b3',
-  '4149972471a753c3bb921a7e99d9c039280a9c8a8424857ba6dfd72b3ac8386e',
-];
 
 export interface Refreshed {
   readonly written: string[];
@@ -39,13 +31,12 @@ export function refreshFiles(dir: string, program: string): Refreshed {
       if (!(error instanceof BlockedError)) throw error;
       result.kept.push(join(dir, file.name));
     }
-  const hold = join(dir, HOLD_FILE.replace('systemd/system/', ''));
-  const digest = fileDigest(hold);
-  if (digest === undefined || textOf(hold) === HOLD_TEXT) return result;
-  const isUnedited = RELEASED_HOLDS.includes(digest);
-  if (isUnedited) writeSystemFile(hold, HOLD_TEXT);
-  (isUnedited ? result.written : result.kept).push(hold);
-  return result;
+  const etc = etcOf(dir);
+  if (!hasHold(etc)) return result;
+  return {
+    written: [...result.written, ...updateHold(etc)],
+    kept: [...result.kept, ...editedHoldFiles(etc)],
+  };
 }
 
 function textOf(path: string): string {

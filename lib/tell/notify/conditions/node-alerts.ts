@@ -109,6 +109,9 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
   };
 }
 
+/** `pvescheduler` starts only after the guests. */
+const noJobsOn = (node: string): string => `. Meanwhile, ${node} runs no backup or replication job`;
+
 type Description = Pick<
   Alert,
   'title' | 'about' | 'text' | 'next' | 'remedies' | 'action' | 'parts' | 'delayMs'
@@ -121,7 +124,7 @@ function bootHoldAlert({ state }: RunResult): Alert {
   return {
     key: `boot-hold ${node}`,
     container: null,
-    text: `${node} has had quorum alone, so its boot hold waits until ProxWarden on ${other} has checked for newer copies. That has not happened${waiting.length === 0 ? '' : `. Waiting: ${listed(waiting, LIST_MAX)}`}`,
+    text: `${node} has had quorum alone, so its boot hold waits until ProxWarden on ${other} has checked for newer copies. That has not happened${waiting.length === 0 ? '' : `. Waiting: ${listed(waiting, LIST_MAX)}`}${noJobsOn(node)}`,
     next:
       stepForOlderNode(state, other, node) ??
       `run \`proxwarden reconcile --end-hold\` on ${node}, which keeps superseded guests stopped and starts the others`,
@@ -164,7 +167,7 @@ function noWitnessAlert(
       ...(areUp ? { kind: 'unprotected', guests: names } : {}),
       ...(peerGuests.length === 0 ? {} : lastBackupOf(state, peerGuests, observation.at)),
     },
-    text: `${node} has booted without ${others}, and cannot rule out a failover of its guests, because ${listed([...new Set(waiting.map(({ why }) => why))])}${areUp ? '' : `. Waiting: ${listed(names, LIST_MAX)}`}${down}`,
+    text: `${node} has booted without ${others}, and cannot rule out a failover of its guests, because ${listed([...new Set(waiting.map(({ why }) => why))])}${areUp ? '' : `. Waiting: ${listed(names, LIST_MAX)}`}${down}${held.some(({ starter }) => starter === 'node') ? noJobsOn(node) : ''}`,
     ...nextStep(next),
     parts: names,
     // After a power cut, the other nodes and the backup storage may still be booting.

@@ -75,7 +75,7 @@ function guestsOf({ hasGateway, hasNtfyGuest, vaultOn, more = [] }: Extras): Gue
   ];
 }
 
-const CRON_INVENTORY = `cluster: home
+export const CRON_INVENTORY = `cluster: home
 api: $two-nodes
 notify: { to: [ntfy: { url: env:NTFY_URL }] }
 defaults:

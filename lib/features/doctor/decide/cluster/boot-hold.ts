@@ -1,6 +1,6 @@
 /** States the risk that a node boots with outdated configs and starts originals, and offers the boot hold. Pure. */
 
-import { ANSWER_SECONDS } from '../../../../model/cluster/boot-hold.ts';
+import { ANSWER_SECONDS, MAX_SILENT_SECONDS } from '../../../../model/cluster/boot-hold.ts';
 import type { State } from '../../../../model/state/state.ts';
 import { installedNodes } from '../../../../state/installed-nodes.ts';
 import { listed } from '../../../../util/text.ts';
@@ -85,7 +85,7 @@ function checkQDeviceBoot(cluster: ClusterContext, state: State): DoctorFinding[
     finding(
       'boot-qdevice',
       clusterSubject(cluster),
-      `with the QDevice, a node that missed a failover can reach quorum alone. Its boot hold then gives this host ${ANSWER_SECONDS / 60} min to block the originals. If this host is down too, they start with old data`,
+      `with the QDevice, a node that missed a failover can reach quorum alone. If this host is down too, the originals start with old data: after ${ANSWER_SECONDS / 60} min if the backup storage is unreachable, otherwise after ${MAX_SILENT_SECONDS / 60} min`,
       'install ProxWarden on the nodes (docs/install.md), or power a failed node on only while this host or the other node is online',
     ),
   ];
