@@ -1,5 +1,5 @@
 import type { Decision, FailoverRequest, Gate } from '../model/decision.ts';
-import { ruleOf, type GateName } from '../model/gate-rules.ts';
+import { ruleOf, type GateAction, type GateName } from '../model/gate-rules.ts';
 import { INTERNAL } from '../model/internal.ts';
 import { nextStep, type Advice, type AdvicePart } from '../model/remedy.ts';
 import { storedDecision, TOLD } from '../model/state/told.ts';
@@ -32,6 +32,15 @@ export function waitGate(gate: GateName, evidence: string, remedy: AdvicePart): 
 /** The waiting gate, with the time at which it will pass. */
 export function until(dueAt: number | undefined, gate: Gate): Gate {
   return { ...gate, [INTERNAL]: { ...gate[INTERNAL], dueAt } };
+}
+
+/** The gates that the action must pass. */
+export function gatesFor(action: GateAction, gates: readonly Gate[]): Gate[] {
+  return gates.filter((gate) => ruleOf(gate).blocks.includes(action));
+}
+
+export function allows(action: GateAction, gates: readonly Gate[]): boolean {
+  return gatesFor(action, gates).every(({ ok }) => ok);
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import { decide } from '../../../../decide/decide.ts';
 import type { DecideInput } from '../../../../decide/decision-input.ts';
+import { allows } from '../../../../decide/gate.ts';
 import { withConfirmation } from '../../../../decide/nodes/simulate-confirmation.ts';
 import { failoverNodeCommand, fenceOffCommand, isPlugOn } from '../../../../decide/remedies/failed-node.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
@@ -48,12 +49,7 @@ export function findManualSteps(
   // Each round satisfies one gate, and an operator can satisfy at most three.
   for (let round = 0; round < 4 && decision.kind !== 'failover'; round += 1) {
     const failedGate = decision.gates.find((g) => !g.ok);
-    if (
-      request === undefined &&
-      (failedGate === undefined ||
-        failedGate.confirms !== undefined ||
-        ruleOf(failedGate).allowsManualFailover === true)
-    )
+    if (request === undefined && (failedGate === undefined || mayYieldToRequest(failedGate)))
       request = { container: guest.name, mode: 'by-hand' };
     else if (failedGate === undefined) break;
     else if (failedGate.confirms === nodeKey({ cluster, node }) && !confirmed) {
@@ -100,6 +96,12 @@ export function findManualSteps(
     stuck: done ? (first.gates.find((g) => !g.ok) ?? null) : failedGate,
     [INTERNAL]: { acceptedLoss },
   };
+}
+
+/** Whether to try a manual failover. That may go to the guest's home node sooner, and so find a `target`. */
+function mayYieldToRequest(gate: Gate): boolean {
+  if (gate.confirms !== undefined || gate.gate === 'target') return true;
+  return allows('by-hand', [gate]) && ruleOf(gate).discouragesMove !== true;
 }
 
 function manualFailoverCommand(name: string, { backup }: FailoverRequest): string {
