@@ -1,4 +1,4 @@
-import type { Decision, FailoverRequest, Gate } from '../model/decision.ts';
+import type { Decision, FailoverRequest, Gate, GateCause } from '../model/decision.ts';
 import { ruleOf, type GateAction, type GateName } from '../model/gate-rules.ts';
 import { INTERNAL } from '../model/internal.ts';
 import { nextStep, type Advice, type AdvicePart } from '../model/remedy.ts';
@@ -32,6 +32,17 @@ export function waitGate(gate: GateName, evidence: string, remedy: AdvicePart): 
 /** The waiting gate, with the time at which it will pass. */
 export function until(dueAt: number | undefined, gate: Gate): Gate {
   return { ...gate, [INTERNAL]: { ...gate[INTERNAL], dueAt } };
+}
+
+export function withCause(gate: Gate, cause: GateCause): Gate {
+  return { ...gate, [INTERNAL]: { ...gate[INTERNAL], cause } };
+}
+
+/** The gate's cause, if it is of that kind. */
+export function gateCause<Kind extends GateCause['kind']>(gate: Gate | undefined, kind: Kind) {
+  const isOfKind = (cause?: GateCause): cause is Extract<GateCause, { kind: Kind }> => cause?.kind === kind;
+  const cause = gate?.[INTERNAL]?.cause;
+  return isOfKind(cause) ? cause : undefined;
 }
 
 /** The gates that the action must pass. */
@@ -82,7 +93,7 @@ export function stoppingGate(decision: Decision): Gate | undefined {
 
 /** The backup that blocks the decision only by its age, as a request would accept it. */
 export function tooOldBackup({ gates }: Pick<Decision, 'gates'>): FailoverRequest['backup'] {
-  return gates.find((gate) => gate[INTERNAL]?.isTooOld === true)?.[INTERNAL]?.acceptable;
+  return gates.map((gate) => gateCause(gate, 'unaccepted-backup')).find((cause) => cause?.isTooOld)?.backup;
 }
 
 /** Whether a failover waits only because running operations have all restore slots. */

@@ -1,9 +1,8 @@
 /** With `same-vmid`, a move leaves disks without a config. Only a listing of the storages finds them. */
 
-import { stopAt, stoppingGate, withRemedy } from '../../decide/gate.ts';
+import { gateCause, stopAt, stoppingGate, withRemedy } from '../../decide/gate.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Decision } from '../../model/decision.ts';
-import { INTERNAL } from '../../model/internal.ts';
 import type { State } from '../../model/state/state.ts';
 import { readOldDisks } from '../../observe/cluster/old-disks.ts';
 import { orUnknown } from '../../util/errors.ts';
@@ -18,7 +17,7 @@ export async function withOldDisks(
   seen: { readonly observation: Observation; readonly state: State },
 ): Promise<Decision> {
   const [guest, gate] = [context.inventory.guests[decision.container], stoppingGate(decision)];
-  const full = gate?.[INTERNAL]?.lacksSpace ?? [];
+  const full = gateCause(gate, 'lacks-space')?.nodes ?? [];
   if (gate === undefined || full.length === 0 || guest?.failover.identity !== 'same-vmid') return decision;
   const inventory = { ...context.inventory, guests: { [guest.name]: guest } };
   // A failed read only costs this advice.

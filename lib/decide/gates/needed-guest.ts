@@ -5,9 +5,8 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Gate } from '../../model/decision.ts';
-import { INTERNAL } from '../../model/internal.ts';
 import type { GuestCase } from '../decision-input.ts';
-import { fail } from '../gate.ts';
+import { fail, withCause } from '../gate.ts';
 import { ifRebootTimesOut } from '../in-place/in-place.ts';
 
 /** Why this host needs a running copy; null: no need is known. Only a MAC address counts as evidence. */
@@ -47,5 +46,5 @@ export function neededGuestGate({
     `${guestLabel(current)} is not stopped because ${why}, and could not start it again`,
     steps.join('; '),
   );
-  return { ...gate, [INTERNAL]: { isNeeded: true } };
+  return withCause(gate, { kind: 'needed-guest' });
 }

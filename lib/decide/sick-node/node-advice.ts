@@ -11,7 +11,7 @@ import { groupBy } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
 import { leaveNodeAdvice } from '../backups/leave-node.ts';
 import type { Assessment } from '../decision-input.ts';
-import { withRemedy, fail, stopAt, stoppingGate } from '../gate.ts';
+import { fail, gateCause, stopAt, stoppingGate, withCause, withRemedy } from '../gate.ts';
 import { silentAddresses } from '../health/futile-move.ts';
 import { backupFailureOf, sickNodeOf } from '../health/sick-node.ts';
 import { ifRebootTimesOut, startError } from '../in-place/in-place.ts';
@@ -55,7 +55,7 @@ export function withNodeAdvice(
 }
 
 function isHung({ decision }: Waiting): boolean {
-  return stoppingGate(decision)?.[INTERNAL]?.needsPowerOff === true;
+  return gateCause(stoppingGate(decision), 'hung-stop') !== undefined;
 }
 
 function adviseHung(guests: OfOneNode, situation: Situation): Decision[] {
@@ -98,7 +98,7 @@ function adviseStranded(guests: OfOneNode, situation: Situation): Decision[] {
 }
 
 function firstTryOf({ decision }: Waiting): string | undefined {
-  return stoppingGate(decision)?.[INTERNAL]?.firstTry;
+  return gateCause(stoppingGate(decision), 'untried')?.command;
 }
 
 /** Nothing blames the node yet, but many guests would each get their own steps. */
@@ -116,7 +116,7 @@ function adviseInPlace(guests: OfOneNode): Decision[] {
 }
 
 function isFiltered({ decision }: Waiting): boolean {
-  return stoppingGate(decision)?.[INTERNAL]?.isFiltered === true;
+  return gateCause(stoppingGate(decision), 'filtered') !== undefined;
 }
 
 /** Names both causes of several silent guests. Their node's address responds even if its bridge forwards nothing. */
@@ -139,10 +139,9 @@ function adviseFiltered(guests: OfOneNode, all: readonly Assessment[], situation
     `several guests run on ${current.node}, but none responds: either their firewalls drop the checks, or ${current.node} does not forward their traffic`,
     `try the services from another machine. If they respond there, admit the ProxWarden host in their firewalls; otherwise run \`${failoverOf(guests)}\``,
   );
-  return withGate(guests, (stuck) => ({
-    ...(guests.length > 1 ? gate : stuck),
-    [INTERNAL]: { awaitsOthers },
-  }));
+  return withGate(guests, (stuck) =>
+    withCause(guests.length > 1 ? gate : stuck, { kind: 'filtered', awaitsOthers }),
+  );
 }
 
 function withGate(guests: OfOneNode, replace: (stuck: Gate) => Gate): Decision[] {

@@ -5,7 +5,7 @@ import { guestsInErrorState } from '../../../act/exit-code.ts';
 import type { ReconcileFinding } from '../../../act/original/finding.ts';
 import { maintenanceGate } from '../../../decide/brakes/suspensions.ts';
 import { assess } from '../../../decide/decide.ts';
-import { adviceOf, blockingGate, stoppingGate } from '../../../decide/gate.ts';
+import { adviceOf, blockingGate, gateCause, stoppingGate } from '../../../decide/gate.ts';
 import { failuresWithoutNode } from '../../../decide/gates/retry.ts';
 import { waysBack } from '../../../decide/guest/way-back.ts';
 import { FALLBACK_PART } from '../../../decide/health/dead-disk.ts';
@@ -265,7 +265,7 @@ function withLackOfSpace(situation: Situation, guest: string): AlertReason {
   if (record?.down !== true || record.verdict?.kind !== 'unhealthy' || stepOfError(record) !== undefined)
     return error;
   const [move] = decideByHand(situation, [guest]);
-  if (move?.action !== null || blockingGate(move.gates)?.[INTERNAL]?.lacksSpace === undefined) return error;
+  if (move?.action !== null || gateCause(blockingGate(move.gates), 'lacks-space') === undefined) return error;
   const lack = whyBlocked(move);
   return { ...lack, text: `${error.text}; ${lack.text}` };
 }
@@ -298,7 +298,7 @@ function whyBlocked(decision: Decision): AlertReason {
   const { why, gates, verdict } = decision;
   const stuck = stoppingGate(decision);
   const advising = blockingGate(gates.filter(({ flip }) => flip !== null));
-  const { lacksSpace, sickNode } = advising?.[INTERNAL] ?? {};
+  const sickNode = advising?.[INTERNAL]?.sickNode;
   // "Automatic failover is off" does not describe the failure, so name the offline node too.
   const offline = stuck?.gate === 'auto' ? verdict[INTERNAL]?.offlineNode : undefined;
   const event = offline === undefined ? '' : `node ${offline} is offline, and `;
@@ -306,10 +306,10 @@ function whyBlocked(decision: Decision): AlertReason {
     text: `${event}${stuck === undefined ? why : stuck.evidence}`,
     ...nextStep(adviceOf(advising)),
     cause: `${advising?.gate} ${decision.current?.node}`,
-    nodes: sickNode === undefined ? lacksSpace : [sickNode],
+    nodes: sickNode === undefined ? gateCause(advising, 'lacks-space')?.nodes : [sickNode],
     // The restore of the last backup waits until an alert with this part has been sent.
-    ...(stuck?.[INTERNAL]?.announcesFallback === true ? { parts: [FALLBACK_PART] } : {}),
-    ...(stuck?.[INTERNAL]?.awaitsOthers === true ? { delayMs: RESTARTS_ALERT_DELAY_MS } : {}),
+    ...(gateCause(stuck, 'awaits-fallback') === undefined ? {} : { parts: [FALLBACK_PART] }),
+    ...(gateCause(stuck, 'filtered')?.awaitsOthers === true ? { delayMs: RESTARTS_ALERT_DELAY_MS } : {}),
     ...(isAwaitingPeer(decision) ? silentPeerAlert(decision) : {}),
   };
 }

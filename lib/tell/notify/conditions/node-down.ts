@@ -2,7 +2,7 @@
 
 import { unlistedGuests } from '../../../decide/alerts/unlisted-guests.ts';
 import { createdAtByHostClock } from '../../../decide/backups/clocks.ts';
-import { stoppingGate, tooOldBackup } from '../../../decide/gate.ts';
+import { gateCause, stoppingGate, tooOldBackup } from '../../../decide/gate.ts';
 import { knownOffline } from '../../../decide/health/verdict.ts';
 import { isShutDown } from '../../../decide/nodes/shutdown.ts';
 import { mayHaveWrittenUntil } from '../../../decide/nodes/unreachable-since.ts';
@@ -13,7 +13,6 @@ import type { NodeDown } from '../../../decide/requests/node-down.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 import type { Decision, FailoverAction } from '../../../model/decision.ts';
-import { INTERNAL } from '../../../model/internal.ts';
 import type { Target } from '../../../model/inventory/inventory.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
 import { advice, nextStep, type Advice, type AdvicePart } from '../../../model/remedy.ts';
@@ -124,7 +123,7 @@ export function withFailedNode<T extends Blocked>(
 /** The evidence is about the node, so its guests share it. Their newest backups show what a failover would lose. */
 function awaitingProof({ backups }: Situation['observation'], decision: Decision): Partial<KnownAbout> {
   const { cluster, vmid } = decision.current ?? {};
-  const { summary } = stoppingGate(decision)?.[INTERNAL]?.unproven ?? {};
+  const { summary } = gateCause(stoppingGate(decision), 'unproven') ?? {};
   const own = backups.filter(
     (each) => each.cluster === cluster && each.vmid === vmid && each.unfinished === null,
   );

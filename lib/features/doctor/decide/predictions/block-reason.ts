@@ -1,9 +1,8 @@
 /** Why a predicted failover is blocked, and what helps in advance. A gate's own texts assume a real failure. Pure. */
 
-import { adviceOf } from '../../../../decide/gate.ts';
+import { adviceOf, gateCause } from '../../../../decide/gate.ts';
 import type { Gate } from '../../../../model/decision.ts';
 import { ruleOf } from '../../../../model/gate-rules.ts';
-import { INTERNAL } from '../../../../model/internal.ts';
 import { listed } from '../../../../util/text.ts';
 import type { Consequence } from './consequence.ts';
 
@@ -23,13 +22,13 @@ export function blockReason(consequence: Consequence): string {
     return `more than half of the nodes would be offline without ${node}`;
   if (stuck.gate !== 'proof') return stuck.evidence;
   return isBlockedByOlderCopy(consequence)
-    ? (stuck[INTERNAL]?.unproven?.summary ?? stuck.evidence)
+    ? (gateCause(stuck, 'unproven')?.summary ?? stuck.evidence)
     : `there is no proof that ${node} is off`;
 }
 
 /** Whether an older copy on a healthy node blocks. */
 function isBlockedByOlderCopy({ stuck, cluster, node }: Consequence): boolean {
-  const copy = stuck?.[INTERNAL]?.unproven?.copy;
+  const copy = gateCause(stuck ?? undefined, 'unproven')?.copy;
   return stuck?.gate === 'proof' && (copy?.cluster !== cluster || copy.node !== node);
 }
 
@@ -59,7 +58,7 @@ export function remedy(consequence: Consequence, hasFence = false): string | nul
 /** What the real cluster lacks; null: the gate passes with time. */
 function precaution({ offline, container }: Consequence, stuck: Gate): string | null {
   if (stuck.waits === true || ruleOf(stuck).expires === true) return null;
-  const older = stuck[INTERNAL]?.unproven?.copy.node;
+  const older = gateCause(stuck, 'unproven')?.copy.node;
   if (older !== undefined || offline.length > 0) return `bring ${older ?? listed(offline)} back online`;
   if (stuck.gate === 'return')
     return `set failover.autostart: proxwarden for ${container}, and disable its "Start at boot"`;

@@ -2,7 +2,7 @@
 
 import { decide } from '../../../../decide/decide.ts';
 import type { DecideInput } from '../../../../decide/decision-input.ts';
-import { allows } from '../../../../decide/gate.ts';
+import { allows, gateCause } from '../../../../decide/gate.ts';
 import { withConfirmation } from '../../../../decide/nodes/simulate-confirmation.ts';
 import { failoverNodeCommand, fenceOffCommand, isPlugOn } from '../../../../decide/remedies/failed-node.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
@@ -49,6 +49,7 @@ export function findManualSteps(
   // Each round satisfies one gate, and an operator can satisfy at most three.
   for (let round = 0; round < 4 && decision.kind !== 'failover'; round += 1) {
     const failedGate = decision.gates.find((g) => !g.ok);
+    const backup = gateCause(failedGate, 'unaccepted-backup')?.backup;
     if (request === undefined && (failedGate === undefined || mayYieldToRequest(failedGate)))
       request = { container: guest.name, mode: 'by-hand' };
     else if (failedGate === undefined) break;
@@ -56,9 +57,9 @@ export function findManualSteps(
       confirmed = true;
       observation =
         withConfirmation({ inventory, observation, now: facts.at }, { cluster, node }) ?? observation;
-    } else if (failedGate[INTERNAL]?.acceptable !== undefined && request?.backup === undefined) {
+    } else if (backup !== undefined && request?.backup === undefined) {
       acceptedLoss = failedGate;
-      request = { container: guest.name, mode: 'by-hand', backup: failedGate[INTERNAL].acceptable };
+      request = { container: guest.name, mode: 'by-hand', backup };
     } else break;
     const [next] = decide({
       isPrediction: true,

@@ -1,11 +1,11 @@
 /** Builds the audit (“If this node fails now”): the findings of `doctor` by node, worst first. Pure. */
 
 import { targetLabel } from '../../../../decide/copies/clusters-and-vmids.ts';
+import { gateCause } from '../../../../decide/gate.ts';
 import { isGuestStoppedManually } from '../../../../decide/health/manual-stop.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { Observation } from '../../../../model/cluster/observation.ts';
 import { roleInView } from '../../../../model/copies/guest-role.ts';
-import { INTERNAL } from '../../../../model/internal.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
 import { BOOT_RISKS } from '../../decide/cluster/boot-hold.ts';
@@ -193,7 +193,7 @@ export function bootRisks(findings: readonly DoctorFinding[]): Advice[] {
 /** The guests that ProxWarden needs, and so neither restarts nor moves. */
 export function neededGuestRisks(consequences: readonly Consequence[]): Advice[] {
   return consequences.flatMap(({ event, container, decision }) => {
-    const gate = decision.gates.find((each) => each[INTERNAL]?.isNeeded === true);
+    const gate = decision.gates.find((each) => gateCause(each, 'needed-guest') !== undefined);
     if (event !== 'service-dies' || gate === undefined) return [];
     const text = `if the service of ${container} fails, ProxWarden only alerts: ${gate.evidence}`;
     return [{ text, fix: gate.flip, commands: [] }];
