@@ -64,6 +64,6 @@ async function isPbsStorage(
   cluster: string,
   id: string,
 ): Promise<boolean> {
-  const all = (await apis.get(cluster)?.inspect.storages({ signal })) ?? [];
+  const all = (await apis.get(cluster)?.inspect.storages({ signal, settings: [], only: id })) ?? [];
   return all.some(({ storage, type }) => storage === id && type === 'pbs');
 }

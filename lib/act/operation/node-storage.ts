@@ -19,8 +19,9 @@ export async function directoryOf(
   storage: string,
   cluster = guest.cluster,
 ): Promise<string> {
-  const definitions = (await apis.get(cluster)?.inspect.storages({ signal })) ?? [];
-  const location = definitions.find((each) => each.storage === storage)?.location;
+  const [definition] =
+    (await apis.get(cluster)?.inspect.storages({ signal, settings: ['location'], only: storage })) ?? [];
+  const location = definition?.location;
   if (location?.path === undefined || location.server !== undefined)
     throw new FailedError(`${storage} is not a directory on a node, or the token cannot see it`, {
       hint: 'run `proxwarden doctor`',

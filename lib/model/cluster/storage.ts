@@ -180,6 +180,11 @@ export interface StorageDefinition {
   readonly location: StorageLocation;
 }
 
+type StorageSettings = StorageDefinition & Pick<StorageLocation, 'server'>;
+export type StorageSetting = Exclude<keyof StorageSettings, 'storage' | 'type'>;
+/** A definition of which only some settings were read. */
+export type StorageWith<K extends StorageSetting> = Pick<StorageSettings, 'storage' | 'type' | K>;
+
 /** The result of a guest's last backup, parsed from the task log. */
 export interface LastBackupResult {
   readonly vmid: number;

@@ -100,11 +100,9 @@ export async function isServedByNode(
 /** The servers of a cluster's network storages, by storage ID; empty if they can't be read. */
 async function readServers({ apis, signal }: Input, cluster: string): Promise<Map<string, string>> {
   try {
-    const definitions = (await apis.get(cluster)?.inspect.storages({ signal })) ?? [];
+    const definitions = (await apis.get(cluster)?.inspect.storages({ signal, settings: ['server'] })) ?? [];
     return new Map(
-      definitions.flatMap(({ storage, location: { server } }) =>
-        server === undefined ? [] : [[storage, server]],
-      ),
+      definitions.flatMap(({ storage, server }) => (server === undefined ? [] : [[storage, server]])),
     );
   } catch (error) {
     // Hosts only rank the storages, and each poll that needs them reads them again.

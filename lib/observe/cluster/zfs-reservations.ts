@@ -15,7 +15,11 @@ export async function readZfsReservations(
   const pools = view.storages.filter(({ type }) => type === 'zfspool');
   if (pools.length === 0 || configs.every(({ vm }) => vm === undefined)) return {};
   try {
-    const definitions = await api.inspect.storages({ signal, timeoutMs: NODE_DEADLINE_MS });
+    const definitions = await api.inspect.storages({
+      signal,
+      timeoutMs: NODE_DEADLINE_MS,
+      settings: ['sparse'],
+    });
     const thick = pools.filter((pool) =>
       definitions.some(({ storage, sparse }) => storage === pool.storage && !sparse),
     );

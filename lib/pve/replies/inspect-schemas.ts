@@ -39,8 +39,13 @@ export const NodeTimeReply = z.looseObject({ time: seconds, timezone: lenient(te
 
 export const NodeConfigReply = z.looseObject({ 'startall-onboot-delay': omitted(number, 0) });
 
+const RETENTION_RULE = /^(?:[\w-]+ *= *(?:\d+|on|off|yes|no|true|false))?$/i;
+
 /** Retention as a property string (`keep-last=3`, as in GET /storage) or as an object (as in the schema for jobs). */
-const Retention = z.union([z.string(), z.record(z.string(), omitted(z.union([number, flag]), 0))]);
+export const Retention = z.union([
+  z.string().refine((rules) => rules.split(',').every((rule) => RETENTION_RULE.test(rule.trim()))),
+  z.record(z.string(), omitted(z.union([number, flag]), 0)),
+]);
 
 /** Jobs and storages are sections of config files, which only have the keys that are set. */
 export const BackupJobsReply = listOf(
@@ -65,34 +70,6 @@ export const BackupJobsReply = listOf(
 export const IncludedVolumesReply = z.looseObject({
   children: listOf(z.looseObject({ id: integer, type: text })),
 });
-
-export const StorageDefinitionsReply = listOf(
-  z.looseObject({
-    storage: text,
-    type: text,
-    shared: omitted(flag, false),
-    disable: omitted(flag, false),
-    sparse: omitted(flag, false),
-    server: omitted(text),
-    'prune-backups': omitted(Retention),
-    'encryption-key': omitted(text),
-    'max-protected-backups': omitted(integer),
-    path: omitted(text),
-    is_mountpoint: omitted(text),
-    'content-dirs': omitted(z.looseObject({ backup: omitted(text) })),
-    // NFS; CIFS and CephFS; Proxmox Backup Server.
-    export: omitted(text),
-    share: omitted(text),
-    subdir: omitted(text),
-    datastore: omitted(text),
-    namespace: omitted(text),
-    username: omitted(text),
-    fingerprint: omitted(text),
-    port: omitted(text),
-    nodes: omitted(text),
-    'master-pubkey': omitted(text),
-  }),
-);
 
 /** The nodes in corosync.conf, where a node without `quorum_votes` has one vote. Empty for a stand-alone node. */
 export const ConfigNodesReply = listOf(z.looseObject({ node: text, quorum_votes: omitted(number, 1) }));

@@ -1,12 +1,11 @@
 /** Reads from a storage's definition where its backups are. */
 
 import { posix } from 'node:path';
-import type * as z from 'zod';
 import type { StorageLocation } from '../../model/cluster/storage.ts';
-import type { StorageDefinitionsReply } from './inspect-schemas.ts';
 import { flag } from './scalars.ts';
+import type { DefinitionRow } from './storage-schema.ts';
 
-export function locationOf(definition: z.infer<typeof StorageDefinitionsReply>[number]): StorageLocation {
+export function locationOf(definition: DefinitionRow): StorageLocation {
   const { type, server, path, share, subdir = '', datastore, username, fingerprint, port } = definition;
   if (type === 'pbs') {
     const directory = posix.join(datastore ?? '', definition.namespace ?? '');

@@ -6,7 +6,7 @@ import { jobKeyEffect } from '../../model/cluster/job-keys.ts';
 import type { Exclusions } from '../../model/cluster/node-version.ts';
 import type { Policies } from '../../model/cluster/policies.ts';
 import type { Replica, ReplicationJob } from '../../model/cluster/replication.ts';
-import type { BackupJob, Retention, StorageDefinition } from '../../model/cluster/storage.ts';
+import type { BackupJob, Retention, StorageSetting, StorageWith } from '../../model/cluster/storage.ts';
 import type { TagAccess } from '../../model/cluster/tag-access.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import { getCall, guestPath, path } from '../calls.ts';
@@ -16,6 +16,7 @@ import type { CallOptions } from '../http/transport.ts';
 import * as schemas from '../replies/inspect-schemas.ts';
 import { locationOf } from '../replies/location.ts';
 import { GuestStatusReply, PermissionsReply, TasksReply, VersionReply } from '../replies/schemas.ts';
+import { storageDefinitionsReply } from '../replies/storage-schema.ts';
 import { createHardwareInspection, type HardwareInspection } from './hardware.ts';
 import { readPolicies } from './policies.ts';
 import { readTagAccess } from './tags.ts';
@@ -81,7 +82,13 @@ export interface Inspection extends HardwareInspection {
   backupJobs(options?: CallOptions): Promise<BackupJob[]>;
   /** UPIDs of the newest backup tasks that have ended on a node, newest first. Needs Sys.Audit on the node. */
   backupTasks(node: string, options?: CallOptions): Promise<string[]>;
-  storages(options?: CallOptions): Promise<StorageDefinition[]>;
+  /**
+   * The storages, or `only` one, with the named `settings` (default: all). It fails if one of those is unreadable, so
+   * name no more than you use.
+   */
+  storages<K extends StorageSetting = StorageSetting>(
+    options?: CallOptions & { readonly settings?: readonly K[]; readonly only?: string },
+  ): Promise<StorageWith<K>[]>;
   /** Votes by node, in corosync's configuration. Needs Sys.Audit on `/`. Empty for a stand-alone node. */
   votes(options?: CallOptions): Promise<Record<string, number>>;
   /**
@@ -271,10 +278,10 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
       const call = getCall(`reading the backup tasks of ${node}`, node, path('nodes', node, 'tasks'), query);
       return (await read(call, TasksReply, options)).map(({ upid }) => upid);
     },
-    async storages(options) {
+    async storages({ settings, only, ...options } = {}) {
       const reply = await read(
         getCall('reading the storages', null, '/storage'),
-        schemas.StorageDefinitionsReply,
+        storageDefinitionsReply(settings, only),
         options,
       );
       return reply.map((entry) => ({
@@ -287,6 +294,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
         encryptionKey: entry['encryption-key'] ?? null,
         maxProtected: entry['max-protected-backups'] ?? null,
         ...(entry.nodes === undefined ? {} : { nodes: entry.nodes.split(',') }),
+        ...(entry.server === undefined ? {} : { server: entry.server }),
         location: locationOf(entry),
       }));
     },

@@ -6,7 +6,6 @@ import type { NodeNetwork } from '../../model/cluster/node-hardware.ts';
 import { configCall, getCall, path } from '../calls.ts';
 import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import type { CallOptions } from '../http/transport.ts';
-import { StorageDefinitionsReply } from '../replies/inspect-schemas.ts';
 import {
   configFacts,
   configFromReply,
@@ -17,6 +16,7 @@ import {
 import { lenient, listOf, omitted, partialListOf } from '../replies/reply.ts';
 import { text } from '../replies/scalars.ts';
 import { ClusterStatusReply, ConfigReply } from '../replies/schemas.ts';
+import { storageDefinitionsReply } from '../replies/storage-schema.ts';
 
 export interface ClusterNames {
   /** null: a stand-alone node. */
@@ -177,7 +177,7 @@ export function createSurvey({ read }: Pick<EndpointRotation, 'read'>): Survey {
 
     async storageServers(options) {
       const call = getCall('reading the storage definitions', null, '/storage');
-      const reply = await read(call, StorageDefinitionsReply, options);
+      const reply = await read(call, storageDefinitionsReply(['server']), options);
       return reply.flatMap(({ storage, type, server }) =>
         server === undefined ? [] : [{ storage, type, server }],
       );

@@ -8,6 +8,7 @@ import { backupViews, taskEntries } from '../../../lib/pve/replies/guest.ts';
 import * as inspect from '../../../lib/pve/replies/inspect-schemas.ts';
 import { configFacts, configFromReply } from '../../../lib/pve/replies/parse.ts';
 import * as schemas from '../../../lib/pve/replies/schemas.ts';
+import { storageDefinitionsReply } from '../../../lib/pve/replies/storage-schema.ts';
 import { failureLine } from '../../../lib/pve/replies/task-log.ts';
 import { parseUpid } from '../../../lib/pve/replies/upid.ts';
 import { AclReply, PoolsReply } from '../../../lib/pve/resources/accounts.ts';
@@ -116,7 +117,7 @@ const READERS: readonly (readonly [RegExp, (data: unknown) => void])[] = [
   ],
   [/^\/nodes\/[^/]+\/tasks\/[^/]+\/status$/, (data) => schemas.TaskStatusReply.parse(data)],
   [/^\/nodes\/[^/]+\/(?:lxc|qemu)$/, (data) => schemas.NodeGuestsReply.parse(data)],
-  [/^\/storage$/, (data) => inspect.StorageDefinitionsReply.parse(data)],
+  [/^\/storage$/, (data) => storageDefinitionsReply().parse(data)],
   [/^\/cluster\/config\/nodes$/, (data) => inspect.ConfigNodesReply.parse(data)],
   [/^\/nodes\/[^/]+\/tasks\/[^/]+\/log$/, (data) => schemas.TaskLogReply.parse(data)],
   [/^\/cluster\/options$/, (data) => OptionsReply.parse(data)],

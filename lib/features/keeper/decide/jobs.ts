@@ -13,7 +13,7 @@ import type {
   BackupJob,
   BackupView,
   JobChange,
-  StorageDefinition,
+  StorageWith,
   StorageView,
 } from '../../../model/cluster/storage.ts';
 import { DEFAULT_COPY, type ProtectedGuest } from '../../../model/inventory/inventory.ts';
@@ -27,7 +27,7 @@ const MAX_COMMENT_LENGTH = 512;
 
 export interface BackupStock {
   readonly jobs: readonly BackupJob[];
-  readonly definitions: readonly StorageDefinition[];
+  readonly definitions: readonly StorageWith<'retention'>[];
   readonly guests: readonly GuestView[];
   readonly storages: readonly StorageView[];
   /** Each with the node that has listed it. */

@@ -8,7 +8,7 @@ import type { BackupStock } from '../decide/jobs.ts';
 export async function readBackupStock(api: PveReads, signal: AbortSignal | undefined): Promise<BackupStock> {
   const [{ guests, storages }, definitions, jobs] = await Promise.all([
     api.resources({ signal }),
-    api.inspect.storages({ signal }),
+    api.inspect.storages({ signal, settings: ['retention', 'nodes'] }),
     api.inspect.backupJobs({ signal }),
   ]);
   const archives: BackupStock['archives'][number][] = [];

@@ -2,7 +2,6 @@
 
 import { isCreatedByInit } from '../../../decide/backups/job-coverage.ts';
 import { FREQUENT_NAMESPACE, isFrequentStorage } from '../../../model/cluster/frequent-storage.ts';
-import type { StorageDefinition } from '../../../model/cluster/storage.ts';
 import type { PveReads } from '../../../pve/api.ts';
 import { orUnknown } from '../../../util/errors.ts';
 import { counted } from '../../../util/text.ts';
@@ -13,7 +12,10 @@ import { isKeeperStorage } from '../../keeper/decide/layout.ts';
 /** Throws PveError. */
 export async function keptBackupsText(api: PveReads, signal: AbortSignal): Promise<string[]> {
   const { inspect } = api;
-  const [jobs, storages] = await Promise.all([inspect.backupJobs({ signal }), inspect.storages({ signal })]);
+  const [jobs, storages] = await Promise.all([
+    inspect.backupJobs({ signal }),
+    inspect.storages({ signal, settings: [] }),
+  ]);
   return [
     ...jobs
       .filter((job) => isCreatedByInit(job) || isFrequentJobId(job.id))
@@ -28,22 +30,20 @@ export async function keptBackupsText(api: PveReads, signal: AbortSignal): Promi
           `The storage ${storage} is kept, because it contains backups. To remove it, run \`pvesm remove ${storage}\` on a node, and delete the namespace ${FREQUENT_NAMESPACE} on the backup server.`,
       ),
     ...(await Promise.all(
-      storages.filter(isKeeperStorage).map((each) => keeperStorageText(api, each, signal)),
+      storages.filter(isKeeperStorage).map(({ storage }) => keeperStorageText(api, storage, signal)),
     )),
   ];
 }
 
-async function keeperStorageText(
-  api: PveReads,
-  { storage, location }: StorageDefinition,
-  signal: AbortSignal,
-): Promise<string> {
+async function keeperStorageText(api: PveReads, storage: string, signal: AbortSignal): Promise<string> {
   const node = (await api.resources({ signal })).storages.find((each) => each.storage === storage)?.node;
+  const [definition] =
+    (await orUnknown(api.inspect.storages({ signal, settings: ['location'], only: storage }), signal)) ?? [];
   const archives =
     node === undefined ? undefined : await orUnknown(api.backups(node, storage, { signal }), signal);
   const content =
     archives === undefined
       ? 'its archives, which cannot be listed now'
       : `${counted(archives.length, 'archive')} (${formatSize(archives.reduce((sum, { size }) => sum + size, 0))})`;
-  return `The storage ${storage} is kept with ${content}, and receives no new copies. To remove it, run \`pvesm remove ${storage}\`, and delete ${location.path ?? 'its directory'} on ${node ?? 'its node'}.`;
+  return `The storage ${storage} is kept with ${content}, and receives no new copies. To remove it, run \`pvesm remove ${storage}\`, and delete ${definition?.location.path ?? 'its directory'} on ${node ?? 'its node'}.`;
 }

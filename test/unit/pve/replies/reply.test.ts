@@ -8,6 +8,7 @@ import * as doctor from '../../../../lib/pve/replies/inspect-schemas.ts';
 import { configFacts, configFromReply } from '../../../../lib/pve/replies/parse.ts';
 import { readReply } from '../../../../lib/pve/replies/reply.ts';
 import * as schemas from '../../../../lib/pve/replies/schemas.ts';
+import { storageDefinitionsReply } from '../../../../lib/pve/replies/storage-schema.ts';
 import { endpointViewFrom, resourcesFrom } from '../../../../lib/pve/resources/cluster.ts';
 import { NodesReply } from '../../../../lib/pve/resources/survey.ts';
 import { UPID } from '../../../support/pve/harness.ts';
@@ -56,7 +57,7 @@ const evidence: Lists = {
   rules: [schemas.HaRulesReply, { rule: 'a', type: 'x', nodes: 'pve1', resources: 'ct:1', disable: 0 }],
   disks: [schemas.VolumesReply, { volid: 'local:vm-101-disk-0', content: 'images', vmid: 101, size: 1 }],
   jobs: [doctor.BackupJobsReply, { id: 'a', enabled: 1, vmid: '1', 'prune-backups': 'keep-all=1' }],
-  storages: [doctor.StorageDefinitionsReply, { storage: 'nas', type: 'nfs', shared: 1, disable: 0 }],
+  storages: [storageDefinitionsReply(), { storage: 'nas', type: 'nfs', shared: 1, disable: 0 }],
   'replication jobs': [doctor.ReplicationReply, { id: '101-0', guest: 101, target: 'pve2', disable: 0 }],
   users: [doctor.UsersReply, { userid: 'a@pve', tokens: [{ tokenid: 'cli', expire: 0, privsep: 0 }] }],
 };
