@@ -20,7 +20,34 @@ export function readSecret(
   env: Readonly<Record<string, string | undefined>>,
   ifLost?: string,
 ): string {
-  const secret = ref.kind === 'env' ? fromEnvironment(ref.name, env) : fromFile(ref.path, ifLost);
+  return read(ref, env, ifLost, withoutLineEnds);
+}
+
+/**
+ * Like `readSecret`, for a token, a URL or a header. Unlike a password, those never start or end with a space, so the
+ * invisible characters that copying leaves around them are dropped.
+ */
+export function readToken(
+  ref: SecretRef,
+  env: Readonly<Record<string, string | undefined>>,
+  ifLost?: string,
+): string {
+  return read(ref, env, ifLost, trimToken);
+}
+
+export function trimToken(text: string): string {
+  return text.replaceAll(/\p{Cf}/gu, '').trim();
+}
+
+type Trim = (text: string) => string;
+
+function read(
+  ref: SecretRef,
+  env: Readonly<Record<string, string | undefined>>,
+  ifLost: string | undefined,
+  trim: Trim,
+): string {
+  const secret = ref.kind === 'env' ? fromEnvironment(ref.name, env, trim) : fromFile(ref.path, ifLost, trim);
   // Tokens and passwords have one line. Keys and lists of passwords have several, and an inventory could name such a
   // file to have it sent somewhere. For a fence agent a second line would be another option.
   if (/\p{Cc}/u.test(secret))
@@ -32,10 +59,10 @@ export function readSecret(
   return secret;
 }
 
-/** The URL or the secret; empty if it cannot be read. Its use reports that. */
+/** The URL or the token; empty if it cannot be read. Its use reports that. */
 export function readOrEmpty(ref: UrlRef, env: Readonly<Record<string, string | undefined>>): string {
   try {
-    return ref.kind === 'url' ? ref.url : readSecret(ref, env);
+    return ref.kind === 'url' ? ref.url : readToken(ref, env);
   } catch (error) {
     if (error instanceof InputError) return '';
     throw error;
@@ -46,8 +73,12 @@ function withoutLineEnds(text: string): string {
   return text.replace(/[\r\n]{1,8}$/, '');
 }
 
-function fromEnvironment(name: string, env: Readonly<Record<string, string | undefined>>): string {
-  const value = withoutLineEnds(env[name] ?? '');
+function fromEnvironment(
+  name: string,
+  env: Readonly<Record<string, string | undefined>>,
+  trim: Trim,
+): string {
+  const value = trim(env[name] ?? '');
   if (value === '') {
     throw new InputError(
       `the environment variable ${name}, which the inventory references as a secret, is ${env[name] === undefined ? 'not set' : 'empty'}`,
@@ -59,7 +90,7 @@ function fromEnvironment(name: string, env: Readonly<Record<string, string | und
   return value;
 }
 
-function fromFile(path: string, ifLost: string | undefined): string {
+function fromFile(path: string, ifLost: string | undefined, trim: Trim): string {
   const shown = printable(path);
   const fail = (why: string, hint: string): InputError =>
     new InputError(`the secret file ${shown} ${why}`, { hint });
@@ -82,7 +113,8 @@ function fromFile(path: string, ifLost: string | undefined): string {
     throw fail('is accessible to other users', `run \`chmod 600 ${shellWord(shown)}\``);
   if (bytes.length > MAX_SECRET_BYTES)
     throw fail('is larger than 4 KiB', 'store only the secret in the file');
-  const value = withoutLineEnds(bytes.toString('utf8'));
+  // The decoder drops the byte order mark with which Windows saves text.
+  const value = trim(new TextDecoder().decode(bytes));
   if (value === '') throw fail('is empty', ifLost ?? 'write the secret to the file, on one line');
   return value;
 }

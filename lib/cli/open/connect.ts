@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { movedEndpoints } from '../../decide/nodes/moved-endpoints.ts';
-import { readSecret } from '../../inventory/secrets.ts';
+import { readSecret, readToken } from '../../inventory/secrets.ts';
 import { newTokenCommand } from '../../model/cluster/token-advice.ts';
 import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
 import type { Cluster, Inventory } from '../../model/inventory/inventory.ts';
@@ -77,7 +77,7 @@ export async function connectCluster(
   const ifLost = await lostTokenAdvice(cluster, runtime);
   const credentials: PveCredentials =
     cluster.credentials.kind === 'token'
-      ? { kind: 'token', token: readSecret(cluster.credentials.token, runtime.env, ifLost) }
+      ? { kind: 'token', token: readToken(cluster.credentials.token, runtime.env, ifLost) }
       : { ...cluster.credentials, password: readSecret(cluster.credentials.password, runtime.env) };
   const lostCalls = stateDir === undefined ? undefined : openLostCalls(stateDir, name, runtime.clock);
   return {

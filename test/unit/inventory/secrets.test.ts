@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { readSecret } from '../../../lib/inventory/secrets.ts';
+import { readSecret, readToken } from '../../../lib/inventory/secrets.ts';
 import { InputError } from '../../../lib/util/errors.ts';
 import { redact } from '../../../lib/util/redact.ts';
 import { folder } from '../../support/inventory/folder.ts';
@@ -77,4 +77,21 @@ test('refuses a secret file that is missing, a directory, a device, empty or too
   assert.match(file(secretFile(t, '')), /is empty/);
   assert.match(file(secretFile(t, '\n')), /is empty/);
   assert.match(file(secretFile(t, 'x'.repeat(4097))), /is larger than 4 KiB/);
+});
+
+test('drops the invisible characters around a token, but keeps the spaces of a password', (t) => {
+  const file = (content: string) => ({ kind: 'file', path: secretFile(t, content) }) as const;
+  for (const text of ['a-token \n', '\uFEFFa-token\r\n', '\ta-token\t', '\n a-token\u00A0\u200B\n \n']) {
+    assert.equal(readToken(file(text), {}), 'a-token');
+    assert.equal(readToken({ kind: 'env', name: 'T' }, { T: text }), 'a-token');
+  }
+  assert.match(
+    refusal(() => readToken(file(' \n'), {})),
+    /is empty/,
+  );
+  assert.match(
+    refusal(() => readToken(file('one \n two'), {})),
+    /several lines/,
+  );
+  assert.equal(readSecret(file('\uFEFF a password \r\n'), {}), ' a password ');
 });

@@ -9,7 +9,7 @@ import { inventoryPrograms } from '../../../inventory/program-digests.ts';
 import { errorCode } from '../../../inventory/read/files.ts';
 import { whyScriptCannotStart } from '../../../inventory/read/script.ts';
 import { secretLocations } from '../../../inventory/secret-locations.ts';
-import { readSecret } from '../../../inventory/secrets.ts';
+import { readToken } from '../../../inventory/secrets.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { hasLocalShell } from '../../../model/inventory/local-shell.ts';
 import { InputError } from '../../../util/errors.ts';
@@ -91,7 +91,7 @@ function whyNoSecret(real: string, shown: string, service: Service): string | nu
   if (![0, file.uid].includes(process.getuid?.() ?? 0))
     return file.isFile() && file.size > 0 ? null : unusable;
   try {
-    readSecret({ kind: 'file', path: real }, {});
+    readToken({ kind: 'file', path: real }, {});
     return null;
   } catch (error) {
     if (error instanceof InputError) return unusable;

@@ -3,7 +3,7 @@
 import { channel } from 'node:diagnostics_channel';
 import { request } from 'undici';
 import { whyUnsafeToRun } from '../../../inventory/resolve/programs.ts';
-import { readSecret } from '../../../inventory/secrets.ts';
+import { readSecret, readToken } from '../../../inventory/secrets.ts';
 import type { NotifyTarget, NotifyChannel } from '../../../model/inventory/notify.ts';
 import type { SecretRef } from '../../../model/inventory/references.ts';
 import type { Runtime } from '../../../model/runtime.ts';
@@ -17,7 +17,7 @@ import { errorInResponse, replyText } from '../../response-errors.ts';
 import type { Message } from '../facts/message.ts';
 import { digestsOf, remainderOf } from '../wording/continued.ts';
 import { httpRequestOf, partsFor, type HttpRequest, type HttpVia } from './http-requests.ts';
-import { mailOf, RecipientsRefusedError } from './mail.ts';
+import { mailOf, RecipientsRefusedError, submitMail } from './mail.ts';
 import { sendThroughProxmox } from './proxmox.ts';
 import { isReceipt } from './receipts.ts';
 
@@ -48,7 +48,7 @@ export async function deliver(
 ): Promise<void> {
   const message = statusPage === undefined ? content : { ...content, url: statusPage };
   outgoingMessages.publish(message);
-  const read = (ref: SecretRef): string => readSecret(ref, runtime.env);
+  const read = (ref: SecretRef): string => readToken(ref, runtime.env);
   const failed: Failed = (why, cause) =>
     new FailedError(`cannot notify ${name} (${via.kind}): ${plainText(redact(why), 200)}`, { cause });
   try {
@@ -61,12 +61,10 @@ export async function deliver(
       }
       return;
     }
-    const password = via.password === undefined ? null : read(via.password);
+    const password = via.password === undefined ? null : readSecret(via.password, runtime.env);
     const to = via.to.filter((recipient) => !delivered.has(recipient));
     if (to.length === 0) return;
-    await withDeadline(runtime.clock, TIMEOUT_MS, signal, (inner) =>
-      runtime.mail(mailOf({ ...via, to }, message, password), TIMEOUT_MS, inner),
-    );
+    await submitMail(mailOf({ ...via, to }, message, password), TIMEOUT_MS, runtime, signal);
   } catch (error) {
     if (error instanceof RecipientsRefusedError)
       for (const recipient of error.accepted) delivered.add(recipient);

@@ -2,11 +2,11 @@
 
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import type { NodemailerError } from 'nodemailer/lib/errors';
 import type { SMTPEnvelope } from 'nodemailer/lib/smtp-connection';
 import type { NotifyChannel } from '../../../model/inventory/notify.ts';
-import type { MailRequest } from '../../../model/runtime.ts';
+import type { MailRequest, Runtime } from '../../../model/runtime.ts';
 import { certificateOptions, fingerprintMismatch } from '../../../system/certificate.ts';
 import { addressOptions, lookupWith } from '../../../system/lookup.ts';
 import { isLoopback } from '../../../util/address.ts';
@@ -16,6 +16,13 @@ import { formatStamp, HOUR_MS } from '../../../util/units.ts';
 import type { Message } from '../facts/message.ts';
 
 type Email = Extract<NotifyChannel, { readonly kind: 'email' }>;
+
+/**
+ * How long a server may take to accept a mail whose text it has. It may scan the mail first, and delivers it even if
+ * the client has left, so each retry would be another copy (RFC 1047). The whole session must end within the
+ * outbox's claim of a minute, after which another process would send the mail too.
+ */
+const MAIL_ACCEPT_MS = 45_000;
 
 /** The mail has reached only the `accepted` recipients, which may be none. */
 export class RecipientsRefusedError extends Error {
@@ -42,11 +49,28 @@ export function mailOf(via: Email, message: Message, password: string | null): M
   };
 }
 
+/** Sends a mail through the runtime, with the deadlines on its clock. */
+export function submitMail(
+  request: MailRequest,
+  limitMs: number,
+  runtime: Pick<Runtime, 'clock' | 'mail'>,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  return withDeadline(runtime.clock, limitMs, signal, (inner, restart) =>
+    runtime.mail(request, limitMs, inner, () => restart(MAIL_ACCEPT_MS)),
+  );
+}
+
 /**
  * Submits a mail, and rejects with the server's response if it is refused for any recipient. Never sends a password
  * over an unencrypted connection, or anything to a server whose certificate fails verification.
  */
-export async function sendMail(request: MailRequest, limitMs: number, signal?: AbortSignal): Promise<void> {
+export async function sendMail(
+  request: MailRequest,
+  limitMs: number,
+  signal?: AbortSignal,
+  onSent?: () => void,
+): Promise<void> {
   const { createTransport } = await import('nodemailer');
   const { server, login, urgent, saved, ...mail } = request;
   const composer = createTransport({ streamTransport: true, buffer: true, newline: 'windows' });
@@ -59,14 +83,19 @@ export async function sendMail(request: MailRequest, limitMs: number, signal?: A
     disableFileAccess: true,
     disableUrlAccess: true,
   });
-  await withDeadline(systemClock, limitMs, signal, (inner) =>
-    sendSmtp({ message, envelope }, { server, login, saved }, inner),
-  );
+  await withDeadline(systemClock, limitMs, signal, (inner, restart) => {
+    // The connection reads this stream only when the server has asked for the text.
+    const text = Readable.from(message).once('end', () => {
+      restart(MAIL_ACCEPT_MS);
+      onSent?.();
+    });
+    return sendSmtp({ message: text, envelope }, { server, login, saved }, inner);
+  });
 }
 
 /** Runs the SMTP session. nodemailer's own transport would log in before the certificate can be checked. */
 async function sendSmtp(
-  { message, envelope }: { readonly message: string | Buffer | Readable; readonly envelope: SMTPEnvelope },
+  { message, envelope }: { readonly message: Readable; readonly envelope: SMTPEnvelope },
   { server, login, saved }: Pick<MailRequest, 'server' | 'login' | 'saved'>,
   signal: AbortSignal,
 ): Promise<void> {

@@ -1,14 +1,13 @@
 /** Sends a message through the notification system of the node that ProxWarden runs on (docs/dev/proxmox.md). */
 
 import type { ExecResult, Runtime } from '../../../model/runtime.ts';
-import { withDeadline } from '../../../util/clock.ts';
 import { FailedError } from '../../../util/errors.ts';
 import { foreignText } from '../../../util/text.ts';
 import type { Kind } from '../facts/catalogue.ts';
 import type { Message } from '../facts/message.ts';
 import type { Notice } from '../facts/notices.ts';
 import type { OutboxEntry } from '../queue/queue.ts';
-import { mailOf } from './mail.ts';
+import { mailOf, submitMail } from './mail.ts';
 
 type ProxmoxRuntime = Pick<Runtime, 'clock' | 'exec' | 'mail'>;
 
@@ -104,8 +103,7 @@ export async function sendThroughProxmox(
     // The call needs root, the package's templates, a running pmxcfs, and an interface that is internal.
     const isBroken = notFound === true || (exitCode ?? 0) !== 0 || NO_TEMPLATE.test(stderr);
     const why = logged(FAILED, stderr) ?? logged(DISABLED, stderr) ?? failure;
-    if (isBroken)
-      await withDeadline(runtime.clock, LOCAL_MS, signal, (inner) => runtime.mail(mail, LOCAL_MS, inner));
+    if (isBroken) await submitMail(mail, LOCAL_MS, runtime, signal);
     else if (why !== undefined) throw new Error(why);
   }
   for (const waitMs of QUEUE_WAITS_MS) {

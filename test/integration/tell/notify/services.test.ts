@@ -13,6 +13,7 @@ import { SMTPServer } from 'smtp-server';
 import * as z from 'zod';
 import { systemRuntime } from '../../../../lib/cli/system-runtime.ts';
 import { loadInventory } from '../../../../lib/inventory/load.ts';
+import { VirtualClock } from '../../../../lib/lab/virtual-clock.ts';
 import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
 import { deliver } from '../../../../lib/tell/notify/channels/deliver.ts';
 import type { Message } from '../../../../lib/tell/notify/facts/message.ts';
@@ -325,6 +326,27 @@ test('email: sends without TLS if plaintext is set', async (t) => {
   assert.match(text, /disk full <@everyone>/);
 });
 
+for (const [scanS, outcome] of [
+  [12, 'sent'],
+  [44, 'sent'],
+  [50, 'failed'],
+] as const)
+  test(`email: a mail that the server scans for ${scanS} s counts as ${outcome}`, async (t) => {
+    const clock = new VirtualClock();
+    const server = new SMTPServer({
+      authOptional: true,
+      disableReverseLookup: true,
+      disabledCommands: ['STARTTLS'],
+      onData: (stream, _, accept) =>
+        void stream.resume().on('end', () => void clock.advance(scanS * 1000).then(() => accept())),
+    });
+    server.on('error', () => undefined);
+    const port = await listen(t, server.server);
+    const to = target(t, email(`smtp://127.0.0.1:${port}`, ', plaintext: true'));
+    const sending = deliver(to, MESSAGE, { ...systemRuntime({}), clock });
+    await (outcome === 'sent' ? sending : assert.rejects(sending, /no response within 45 s/));
+  });
+
 test('email: names each recipient that the server refuses, with its reason', async (t) => {
   const { port, refused } = await mailServer(t, 'none');
   const to = target(t, email(`smtp://127.0.0.1:${port}`, ', plaintext: true'));
@@ -460,7 +482,19 @@ for (const [setting, receipts] of [
   ['gotify: { url: "URL", token: env:K }', ['{"id":25,"appid":5,"message":"text"}']],
   ['telegram: { url: "URL", token: env:K, chat: 1 }', ['{"ok":true,"result":{"message_id":7}}']],
   ['discord: env:T', ['', '{"id":"1100000000000000000","type":0}']],
-  ['slack: env:T', ['ok', '{"ok":true}', '{"success":true}']],
+  [
+    'slack: env:T',
+    [
+      'ok',
+      '',
+      '{"ok":true}',
+      '{"success":true}',
+      '{"result":"success","msg":""}',
+      '{"status":"OK"}',
+      '{"id":"7"}',
+      '{"name":"spaces/a/messages/b","text":"text"}',
+    ],
+  ],
 ] as const)
   test(`${setting.split(':')[0]}: a message is delivered only if the service confirms it`, async (t) => {
     const sendWith = async (status: number, reply: string): Promise<void> => {
@@ -472,6 +506,29 @@ for (const [setting, receipts] of [
       await assert.rejects(sendWith(200, reply), { name: 'FailedError', message: /does not confirm/ });
   });
 
+test('slack: JSON that reports an error is no delivery', async (t) => {
+  for (const reply of [
+    '{"ok":false}',
+    '{"ok":false,"id":1,"error":{"code":7}}',
+    '{"success":false,"id":1}',
+    '{"result":"error","msg":"Invalid API key"}',
+    '{"id":"web.incoming_webhook.invalid.app_error","status_code":400}',
+    '{"id":1,"error":"unauthorized"}',
+    '{}',
+  ]) {
+    const { port } = await web(t, 200, reply);
+    const sending = send(target(t, 'slack: env:T'), { T: `http://127.0.0.1:${port}/${KEY}` });
+    await assert.rejects(sending, { name: 'FailedError' }, reply);
+  }
+});
+
+test('a token and a URL are sent without the spaces around them', async (t) => {
+  const { port, heard } = await web(t, 200, '{"id":"a1"}');
+  const env = { T: ` http://127.0.0.1:${port}/topic `, K: `\uFEFF${TOKEN}\t` };
+  await send(target(t, 'ntfy: { url: env:T, token: env:K }'), env);
+  assert.equal(heard[0]?.headers['authorization'], `Bearer ${TOKEN}`);
+});
+
 test('webhook: any response with a success status counts as delivered', async (t) => {
   const { port, heard } = await web(t, 200, SIGN_IN_PAGE);
   await send(target(t, `webhook: "http://127.0.0.1:${port}/"`));
@@ -479,6 +536,8 @@ test('webhook: any response with a success status counts as delivered', async (t
 });
 
 test('detects a rejection in the body of a 200 response', async (t) => {
+  const nested = await web(t, 200, '{"ok":false,"error":{"code":7}}');
+  await assert.rejects(send(target(t, `webhook: "http://127.0.0.1:${nested.port}/"`)), /ok: false/);
   const { port } = await web(t, 200, '{"ok":false,"error":"channel_not_found"}');
   await assert.rejects(send(target(t, `webhook: "http://127.0.0.1:${port}/"`)), {
     message: 'cannot notify webhook (webhook): the service responded "channel_not_found"',

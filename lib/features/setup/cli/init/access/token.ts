@@ -9,7 +9,7 @@ import { isAbsolute, resolve } from 'node:path';
 import { askYesNo, type Prompter } from '../../../../../cli/terminal/prompt.ts';
 import { resolveInside } from '../../../../../inventory/resolve/programs.ts';
 import { secretRef } from '../../../../../inventory/schema/fields.ts';
-import { readSecret } from '../../../../../inventory/secrets.ts';
+import { readToken, trimToken } from '../../../../../inventory/secrets.ts';
 import { isToken } from '../../../../../pve/http/login.ts';
 import { InputError } from '../../../../../util/errors.ts';
 import { registerSecret } from '../../../../../util/redact.ts';
@@ -42,10 +42,11 @@ const DEFAULT_TOKEN_ID = 'proxwarden@pve!cli';
  * Parses a token, its bare secret, or a reference to it. Null: the input is none of these, and may be root's password.
  */
 export async function parseTokenInput(
-  given: string,
+  typed: string,
   asker: Prompter,
   context: InitContext,
 ): Promise<TokenInput | null> {
+  const given = trimToken(typed);
   if (/^(file|env):/.test(given)) {
     if (referenceExists(given, context)) return tokenFromReference(given, context);
     // A password may start like a reference, so the input is not echoed.
@@ -103,7 +104,7 @@ function readRef(written: string, { dir, invocation }: InitContext): string {
     );
   }
   const ref = parsed.data;
-  const value = readSecret(
+  const value = readToken(
     ref.kind === 'file' && !isAbsolute(ref.path)
       ? { kind: 'file', path: resolveInsideInventory(dir, ref.path) }
       : ref,
