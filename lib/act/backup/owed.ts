@@ -95,6 +95,8 @@ async function hasBackup(context: ActContext, guest: ProtectedGuest, copy: Copy)
     (backup) =>
       backup.cluster === copy.cluster &&
       backup.vmid === copy.vmid &&
+      backup.unfinished === null &&
+      backup.verification !== 'failed' &&
       createdAtByHostClock(backup) > copy.since,
   );
 }

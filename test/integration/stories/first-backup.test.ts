@@ -50,6 +50,25 @@ test("a job's backup settles it", () =>
     hasBackups(1),
   ]));
 
+const LOCAL = { id: 'local', content: ['rootdir', 'images'] };
+const PBS = { id: 'nas', type: 'pbs', content: ['backup'], shared: true };
+
+for (const [what, damage] of [
+  ['an unfinished backup', { unfinished: true }],
+  ['one that has failed its verification', { verification: 'failed' }],
+] as const)
+  test(`${what} does not settle it`, () =>
+    playHome({ ...AUTOMATIC, world: { storages: [LOCAL, PBS] } }, [
+      ...FAILING,
+      ...polls(2, '1m'),
+      'tasks well',
+      'back up 1000101 on nas',
+      ({ lab }) =>
+        void Object.assign(lab.storages.archives.find(({ vmid }) => vmid === 1_000_101) ?? {}, damage),
+      ...polls(6, '5m'),
+      hasBackups(2),
+    ]));
+
 test('a lasting cause costs few attempts, and no message for each', () =>
   playHome(AUTOMATIC, [
     ...FAILING,
