@@ -53,7 +53,7 @@ function eventTimes(state: State): StoredTime[] {
     ...timesIn([state.ownNode], 'lackedQuorumAt'),
     ...all(state.joinsReadAt).flatMap((table) => timesIn([table], ...Object.keys(table))),
     ...timesIn(all(state.nodeStops), 'seenAt', 'downAt', 'backAt'),
-    ...timesIn([state.paused, ...all(state.maintenance)], 'since'),
+    ...timesIn([state.paused, ...all(state.maintenance)], 'since', 'repeatedAt'),
     ...timesIn(needs, 'since', 'toldAt', 'dormantAt'),
     ...timesIn(
       needs.map(({ sent }) => sent),

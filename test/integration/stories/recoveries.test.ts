@@ -107,6 +107,19 @@ for (const [suspension, request] of [
       'expect copies g105 1',
     ]));
 
+  test(`\`${suspension}\` cancels the queue of a later request if it is repeated`, () =>
+    playHome(home(MANUAL), [
+      'cron',
+      `run ${suspension}`,
+      'kill pve1',
+      'cron 4',
+      `after /POST .nodes.pve2.lxc /: run ${suspension} &`,
+      request,
+      'join',
+      'cron 3',
+      'expect copies g105 1',
+    ]));
+
   test(`the service does not finish a recovery that was requested before \`${suspension}\``, () =>
     playHome(home(MANUAL), [...killed(request), `run ${suspension}`, 'cron 8', 'expect copies g105 1']));
 }
