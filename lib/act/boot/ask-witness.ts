@@ -1,7 +1,12 @@
 /** Collects what the boot rule needs to know: what the witness shows, and what asking and alerting depend on. */
 
 import type { BootCase, DueCopy } from '../../decide/boot/boot-rule.ts';
-import { doubtInCluster, doubtInPair, hasOperatorLoweredVotes } from '../../decide/boot/witness.ts';
+import {
+  doubtBeganAt,
+  doubtInCluster,
+  doubtInPair,
+  hasOperatorLoweredVotes,
+} from '../../decide/boot/witness.ts';
 import { hasResponded } from '../../decide/proof/failed-reads.ts';
 import { ANSWER_SECONDS } from '../../model/cluster/boot-hold.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -49,7 +54,7 @@ export async function witnessOf(
   const { own, search, due, isConfirmed } = question;
   const { kind, cluster, absent, bootedAt } = own;
   const { observation, state, now } = situation;
-  const doubtSince = Math.max(bootedAt, Math.min(state.ownNode?.lackedQuorumAt ?? 0, now));
+  const doubtSince = Math.min(doubtBeganAt(state, bootedAt), now);
   const doubtMs = now - doubtSince;
   const [peer] = absent;
   const doubt: Pick<Witness, 'doubtAbout' | 'isAnswered'> =

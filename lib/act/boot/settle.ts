@@ -42,7 +42,8 @@ export async function settle(
   const api = apis.get(place.cluster);
   const [held, blocked]: [HeldGuest[], string[]] = [[], []];
   if (api === undefined || due.length === 0) return { held, blocked };
-  const { gateways = [] } = (await orUnknown(api.survey.nodeNetwork(place.node, { signal }), signal)) ?? {};
+  const network = await orUnknown(api.survey.nodeNetwork(place.node, { signal }), signal);
+  const gateways = network?.gateways ?? (place.obeys ? null : []);
   const verdicts = due.map((one) => ({ one, verdict: decideBoot({ ...boot, gateways }, one) }));
   const isUntried = ({ guest, copy }: DueCopy): boolean =>
     unusedSinceBoot(copy, boot.state.containers[guest.name] ?? { lastHealthyAt: null }, boot.observation) !==

@@ -11,7 +11,8 @@
 
 import { ANSWER_SECONDS, MAX_SILENT_SECONDS } from '../../model/cluster/boot-hold.ts';
 import type { Startup } from '../../model/cluster/guest-config.ts';
-import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import { mayRestart } from '../../model/inventory/consent.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
@@ -37,8 +38,8 @@ export interface DueCopy {
 }
 
 export interface BootCase extends Situation {
-  /** The default gateways of the node. */
-  readonly gateways: readonly string[];
+  /** The default gateways of the node; null: they could not be read, and the guests can wait for that. */
+  readonly gateways: readonly string[] | null;
   /** The addresses that a storage needs which could not be listed, or an alert which could not be sent. */
   readonly needed?: readonly string[];
   /** For how long the node has been able to start guests during this boot. */
@@ -90,8 +91,8 @@ export function dueCopies(
     const isListed = ({ vmid }: Copy): boolean =>
       observation.clusters[cluster]?.guests.some((each) => each.node === node && each.vmid === vmid) === true;
     const starterOf = (copy: Copy): Starter | null => {
-      const { onboot, status } = detailOfCopy(observation, copy) ?? {};
-      if (status === 'running') return null;
+      if (isRunning(observation, copy)) return null;
+      const onboot = detailOfCopy(observation, copy)?.onboot;
       if (isHolding && onboot !== false) return 'node';
       if (copy !== current) return null;
       if (isStartedByProxWarden(guest, record, onboot)) return 'autostart';
@@ -106,6 +107,12 @@ export function dueCopies(
   });
 }
 
+/** A poll may not read the details of a healthy guest. */
+function isRunning(observation: Observation, copy: Copy): boolean {
+  const listed = listedAt(observation.clusters[copy.cluster], copy);
+  return (detailOfCopy(observation, copy)?.status ?? listed?.status) === 'running';
+}
+
 export function decideBoot(boot: BootCase, due: DueCopy): BootVerdict {
   const { inventory, observation, gateways, isAnswered } = boot;
   const { guest, copy, copies, starter } = due;
@@ -114,15 +121,17 @@ export function decideBoot(boot: BootCase, due: DueCopy): BootVerdict {
   const newer = copy === copies.current ? null : copies.current;
   // In a mutual pair, only the guests that the network needs keep onboot=1.
   const isPairsNetwork = inventory.mutual !== undefined && starter === 'node';
-  const isNetwork = isPairsNetwork || hasAddressIn(boot, due, gateways);
+  const isNetwork =
+    isPairsNetwork || addressesOf(boot, due).some((address) => gateways?.includes(address) === true);
+  if (newer !== null && gateways === null && !isNetwork && !hasResponded(observation, newer))
+    return { kind: 'wait', why: `the gateway of ${copy.node} cannot be read`, asksOwner: true };
   if (newer !== null && (!isNetwork || hasResponded(observation, newer)))
     return { kind: 'block', why: `${newer.node} has a newer copy` };
   const why = newer === null ? boot.doubtAbout(due) : `${newer.node} has a newer copy, and does not respond`;
   if (why === null) return { kind: 'start' };
   // The other node may be running without quorum, or be reachable only for its clients.
   const isServed =
-    detailOfCopy(observation, copy)?.status !== 'running' &&
-    observation.probes[guest.name]?.some(({ ok }) => ok) === true;
+    !isRunning(observation, copy) && observation.probes[guest.name]?.some(({ ok }) => ok) === true;
   if (isServed && isAnswered) return { kind: 'block', why: 'something else passes its checks' };
   if (isAnswered) return { kind: 'start' };
   return isServed && !isPairsNetwork
@@ -139,22 +148,31 @@ function decideInDoubt(boot: BootCase, due: DueCopy, why: string, isNetwork: boo
   const isAtBoot = starter === 'node' || starter === 'autostart';
   const mayStart = isAtBoot || (starter === 'restart' && (pauseGate(at) ?? maintenanceGate(at)) === null);
   // A VM without a guest agent shows no address, so its name is the only hint.
-  const isNeeded = mayStart && (isNetwork || isNamedAsRouter(guest.name) || hasAddressIn(boot, due, needed));
+  const isNeeded =
+    mayStart &&
+    (isNetwork ||
+      isNamedAsRouter(guest.name) ||
+      addressesOf(boot, due).some((address) => needed.includes(address)));
   if (isNeeded && doubtMs >= ANSWER_SECONDS * 1000) return { kind: 'risk', why, cause: 'needed' };
   if (isAtBoot && unheardMs >= MAX_SILENT_SECONDS * 1000) return { kind: 'risk', why, cause: 'unheard' };
   return { kind: 'wait', why, asksOwner: !isNeeded };
 }
 
-function hasAddressIn(
-  { observation, state }: Situation,
-  { guest, copy }: DueCopy,
-  hosts: readonly string[],
-): boolean {
-  return [
-    ...(detailOfCopy(observation, copy)?.ips ?? []),
-    ...guest.checks.map(probeHost),
-    ...Object.values(state.containers[guest.name]?.passedAt ?? {}),
-  ].some((address) => hosts.includes(address));
+/**
+ * The addresses in the copy's config, and those of its checks. A check may go through a proxy or the router, so its address
+ * does not count if something else has it.
+ */
+function addressesOf({ observation, state, gateways }: BootCase, { guest, copy }: DueCopy): string[] {
+  const own = detailOfCopy(observation, copy);
+  const others = (observation.clusters[copy.cluster]?.details ?? []).filter((detail) => detail !== own);
+  const { ips = [] } = own ?? {};
+  const taken = [...others.flatMap((detail) => detail.ips), ...(ips.length > 0 ? (gateways ?? []) : [])];
+  const checked = guest.checks.flatMap((check) =>
+    observation.probes[guest.name]?.some(({ probe, answered }) => probe === check.label && answered) === true
+      ? []
+      : (state.containers[guest.name]?.passedAt?.[check.label] ?? probeHost(check)),
+  );
+  return [...ips, ...checked.filter((address) => !taken.includes(address))];
 }
 
 /**

@@ -28,13 +28,18 @@ export interface StorageWitness {
 /** Too short for another node to boot, take the guests over, and fail again. */
 const REBOOT_MS = 5 * MINUTE_MS;
 
-/** A script that lowers the votes at each boot has done so by then. */
-const SCRIPT_MS = 1.5 * MINUTE_MS;
+/** Every boot begins without quorum. By this time, a QDevice or a script that lowers the votes has given it. */
+const STARTUP_MS = 1.5 * MINUTE_MS;
+
+/** Since when the node could have started its guests: its boot, or the end of a wait for quorum. */
+export function doubtBeganAt({ ownNode }: State, bootedAt: number): number {
+  const { lackedQuorumAt = bootedAt } = ownNode ?? {};
+  return lackedQuorumAt - bootedAt >= STARTUP_MS ? lackedQuorumAt : bootedAt;
+}
 
 /** Whether an operator has given this node its quorum during this boot. A second vote or `two_node` is only a setting. */
-export function hasOperatorLoweredVotes({ ownNode }: State, votes: Votes | null, bootedAt: number): boolean {
-  const hasWaited = (ownNode?.lackedQuorumAt ?? -Infinity) - bootedAt >= SCRIPT_MS;
-  return hasWaited && votes !== null && votes.expected < votes.configured;
+export function hasOperatorLoweredVotes(state: State, votes: Votes | null, bootedAt: number): boolean {
+  return doubtBeganAt(state, bootedAt) > bootedAt && votes !== null && votes.expected < votes.configured;
 }
 
 /** Null: the node was not away for long enough to miss a failover, or the guest's backup storages would show one. */

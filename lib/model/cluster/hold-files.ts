@@ -31,7 +31,7 @@ const LISTING_SECONDS = 10;
 
 /** Owners paste it into a terminal, so it has no tabs. It parses the marks of model/copies/witness-mark.ts. */
 const SCRIPT = String.raw`# ProxWarden's boot hold delays the guests while this node's configs may be outdated.
-# To end a wait without any check: touch ${CLEARED_FILE}
+# To end a wait for a witness without any check: touch ${CLEARED_FILE}
 answer=/var/lib/proxwarden/${ANSWER_FILE}
 marker=${MARKER_PREFIX}$(uname -n | cut -d. -f1)
 record=${LONE_RECORD}

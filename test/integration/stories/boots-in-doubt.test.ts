@@ -177,6 +177,46 @@ describe('what the witness or the alert needs', () => {
     },
   );
 
+  const checkWebAt = (host: string) => async (house: House) => {
+    const checks = `[tcp:10.0.0.103:80, tcp:${host}:80]`;
+    house.home.editor.change('web', () => `  web: { vmid: 103, nodes: [pve2, pve1], checks: ${checks} }\n`);
+    await house.step(2);
+  };
+
+  story(
+    'a guest that is checked through the router is no gateway',
+    'QDevice',
+    { hasGateway: true, before: checkWebAt('10.0.0.254'), ...REPLACED, stale: ['edge'] },
+    async (house, machines) => {
+      await machines.boot(...ALONE, 'NAS');
+      await house.slowly(6);
+      assert.deepEqual(house.where('web', 'edge'), ['', 'pve1/104']);
+    },
+  );
+
+  story(
+    'a guest that is checked through the ntfy server is not needed',
+    'QDevice',
+    { hasNtfyGuest: true, before: checkWebAt('10.0.0.7') },
+    async (house, machines) => {
+      await machines.boot(...ALONE);
+      await house.slowly(9);
+      assert.deepEqual(house.where('web', 'ntfy'), ['', 'pve1/105']);
+      assert.match(house.news().at(-1)?.text ?? '', /Waiting: dns and web\./);
+    },
+  );
+
+  story(
+    'a failed read blocks no replaced gateway',
+    'QDevice',
+    { hasGateway: true, ...REPLACED, stale: ['edge'] },
+    async (house, machines) => {
+      await house.step('2 times /GET .nodes.pve1.network/ answers 500 no such file');
+      await machines.boot(...ALONE, 'NAS');
+      assert.ok(await house.runWithin(6, 'edge'));
+    },
+  );
+
   const pauseRestarts = async (house: House): Promise<void> => {
     setFailover('dns', 'auto: true')(house);
     await house.type('pause');
