@@ -91,7 +91,14 @@ describe('an upgraded node that boots alone', { skip }, () => {
 
   test('also asks the witness if its hold has ended without ProxWarden', async (t) => {
     const { play, format } = await halfUpgraded(t);
-    await play(...OUTDATED.slice(0, -1), 'wait 5m', 'expect running web on pve1', 4);
+    await play(
+      ...OUTDATED.slice(0, -1),
+      'unmount nas',
+      'wait 5m',
+      'expect running web on pve1',
+      'mount nas',
+      4,
+    );
     assert.equal(format('pve1'), OLD);
   });
 
