@@ -53,7 +53,7 @@ export class BootRule {
 
   /**
    * A cluster knows all copies once a majority of its nodes has quorum. A stand-alone node must be able to ask the others.
-   * random/boots judges the nodes that depend on a witness.
+   * random/boots/never-worse.ts judges the nodes that depend on a witness.
    */
   #isSafe(node: string): boolean {
     return this.#stage.labs.all.every((lab) => {
