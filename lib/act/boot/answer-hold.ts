@@ -3,7 +3,7 @@
 import { dueCopies, lastOrderToStart } from '../../decide/boot/boot-rule.ts';
 import { bootTimeOf } from '../../decide/nodes/booting.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
-import type { Observation } from '../../model/cluster/observation.ts';
+import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { missedFailoversIn } from '../../model/cluster/outdated-view.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
@@ -66,12 +66,14 @@ async function settleOutdatedNodes(
   own?: Target,
 ): Promise<string[]> {
   const { observation, now } = situation;
+  const obeys = isSharedByNodes(context.state);
+  // If the outdated configs have replaced the newer ones, the nodes' own hosts repair that by the marker rule.
+  const isOutdated = (view: ClusterView): boolean =>
+    (obeys ? missedFailoversIn(view) : (view.outdated ?? [])).length > 0;
   const blocked: string[] = [];
   for (const view of Object.values(observation.clusters))
-    for (const { name: node } of missedFailoversIn(view).length === 0
-      ? []
-      : view.nodes.filter((n) => n.online)) {
-      const place = { cluster: view.cluster, node, absent: [], obeys: isSharedByNodes(context.state) };
+    for (const { name: node } of isOutdated(view) ? view.nodes.filter((n) => n.online) : []) {
+      const place = { cluster: view.cluster, node, absent: [], obeys };
       if (own !== undefined && nodeKey(own) === nodeKey(place)) continue;
       const doubtMs = now - (bootTimeOf(observation, place) ?? now);
       const boot = { ...situation, doubtMs, isAnswered: false, doubtAbout: () => null };

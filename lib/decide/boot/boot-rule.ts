@@ -13,6 +13,7 @@ import { ANSWER_SECONDS, MAX_SILENT_SECONDS } from '../../model/cluster/boot-hol
 import type { Startup } from '../../model/cluster/guest-config.ts';
 import { detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { Copy } from '../../model/decision.ts';
 import { mayRestart } from '../../model/inventory/consent.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
@@ -20,6 +21,7 @@ import { probeHost } from '../../model/inventory/probe.ts';
 import type { Situation } from '../../model/situation.ts';
 import { maintenanceGate, pauseGate } from '../brakes/suspensions.ts';
 import { copiesOf, type Copies } from '../copies/find-copies.ts';
+import { runsWithoutConfig } from '../copies/outdated-view.ts';
 import { isStartedByProxWarden } from '../health/after-boot.ts';
 import { isNamedAsRouter } from '../placement/recovery-order.ts';
 import { hasResponded } from '../proof/failed-reads.ts';
@@ -107,6 +109,14 @@ export function dueCopies(
   });
 }
 
+/** Whether the newer copy's node responds, and has not lost the config that the copy needs to start. */
+function canServe(observation: Observation, copy: Copy): boolean {
+  const entry = outdatedCopy(observation, copy);
+  return (
+    hasResponded(observation, copy) && (entry?.cause !== 'lost' || runsWithoutConfig(observation, entry))
+  );
+}
+
 /** A poll may not read the details of a healthy guest. */
 function isRunning(observation: Observation, copy: Copy): boolean {
   const listed = listedAt(observation.clusters[copy.cluster], copy);
@@ -123,11 +133,13 @@ export function decideBoot(boot: BootCase, due: DueCopy): BootVerdict {
   const isPairsNetwork = inventory.mutual !== undefined && starter === 'node';
   const isNetwork =
     isPairsNetwork || addressesOf(boot, due).some((address) => gateways?.includes(address) === true);
-  if (newer !== null && gateways === null && !isNetwork && !hasResponded(observation, newer))
+  const mayServe = newer !== null && canServe(observation, newer);
+  if (newer !== null && gateways === null && !isNetwork && !mayServe)
     return { kind: 'wait', why: `the gateway of ${copy.node} cannot be read`, asksOwner: true };
-  if (newer !== null && (!isNetwork || hasResponded(observation, newer)))
+  if (newer !== null && (!isNetwork || mayServe))
     return { kind: 'block', why: `${newer.node} has a newer copy` };
-  const why = newer === null ? boot.doubtAbout(due) : `${newer.node} has a newer copy, and does not respond`;
+  const why =
+    newer === null ? boot.doubtAbout(due) : `${newer.node} has a newer copy, which is not available`;
   if (why === null) return { kind: 'start' };
   // The other node may be running without quorum, or be reachable only for its clients.
   const isServed =

@@ -31,7 +31,7 @@ function markedGuests({ cfs, storages }: World, node: string): number[] {
 
 /** Runs `startall` on a node that has booted, after its start delay and the boot hold, if it has them. */
 export function startGuests(world: World, node: string): void {
-  const { core, nodes, cfs, guests } = world;
+  const { core, nodes, cfs, guests, ha } = world;
   const state = nodes.get(node);
   if (state.separated) nodes.expectOne(node);
   const { bootedAt } = state;
@@ -40,7 +40,7 @@ export function startGuests(world: World, node: string): void {
     .some((vmid) => parseConfig(cfs.read(node, vmid) ?? '').values.get('lock') === 'backup');
   let [seconds, answeredAt, wasFew, sent, isStarting] = [0, 0, false, hasLock ? null : '', false];
   let seen: HoldAnswer | undefined;
-  let replaced: number[] | undefined;
+  let replaced: { readonly marked: readonly number[]; readonly until: number } | undefined;
 
   const start = (vmids: readonly number[]): true => {
     if (vmids.join() !== sent) {
@@ -51,13 +51,19 @@ export function startGuests(world: World, node: string): void {
     return true;
   };
   const holdsReplaced = (): boolean => {
-    const marked = (replaced ??= markedGuests(world, node));
+    replaced ??= {
+      marked: markedGuests(world, node),
+      until: core.now() + (SECONDS.replaced - SECONDS.answer) * 1000,
+    };
+    const { marked, until } = replaced;
     const isWaiting = (vmid: number): boolean =>
       parseConfig(cfs.read(node, vmid) ?? '').values.get('onboot') === '1' &&
+      ha.managing(vmid) === undefined &&
       guests.copy(node, vmid) === undefined;
     return (
       marked.some(isWaiting) &&
-      seconds < answeredAt + SECONDS.replaced &&
+      core.now() < until &&
+      state.clearedBoot !== bootedAt &&
       start(cfs.list(node).filter((vmid) => !marked.includes(vmid)))
     );
   };
@@ -72,11 +78,12 @@ export function startGuests(world: World, node: string): void {
     if (nodes.standalone) return asks(SECONDS.answer);
     const [online, all] = [nodes.onlineFor(node).size, nodes.all().filter(({ removed }) => !removed).length];
     const isFew = 2 * online <= all;
-    if (isFew !== wasFew) [seconds, answeredAt, wasFew, replaced] = [0, 0, isFew, undefined];
-    if (!nodes.quorate(node)) [seconds, answeredAt, replaced] = [-1, 0, undefined];
+    if (isFew !== wasFew) [seconds, answeredAt, wasFew] = [0, 0, isFew];
+    if (!nodes.quorate(node)) [seconds, answeredAt] = [-1, 0];
     if (seconds < 0 || state.isMarked?.() === true || seconds < SECONDS.quorum) return true;
     if (isFew) return asks(SECONDS.answer, holdsReplaced);
-    return online < all && state.hasProxWarden === true && asks(SECONDS.look);
+    const looks = online < all && state.hasProxWarden === true && asks(SECONDS.look);
+    return looks || (replaced !== undefined && holdsReplaced());
   };
   const hold = (): void => {
     if (state.power === 'off' || state.goingDown || state.bootedAt !== bootedAt) return;

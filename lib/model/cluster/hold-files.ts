@@ -90,13 +90,14 @@ find_replaced() {
 
 # Starts the other guests. Fails once no replaced one is left to wait.
 hold_replaced() {
-  [ "$is_listed" ] || replaced=$(find_replaced) is_listed=1
+  [ "$deadline" ] || replaced=$(find_replaced) deadline=$((heard + ${MAX_SILENT_SECONDS}))
   waiting=
   for vmid in $replaced; do
     config_of "$vmid" | grep -q '^onboot: 1' &&
+      ! grep -Eqs "^(ct|vm): $vmid$" /etc/pve/ha/resources.cfg &&
       ! ls /sys/class/net | grep -Eq "^(veth|tap)$vmid[i]" && waiting="$waiting $vmid"
   done
-  [ "$waiting" ] && [ $((now - heard)) -lt ${MAX_SILENT_SECONDS} ] || return
+  [ "$waiting" ] && [ "$now" -lt "$deadline" ] && [ ! -e ${CLEARED_FILE} ] || return
   start "$(ls /etc/pve/local/lxc /etc/pve/local/qemu-server | sed -n 's/\.conf$//p' |
     grep -vxF "$replaced" | paste -sd,)"
   say "the backups show a failover of$waiting, waiting for ProxWarden or the other nodes"
@@ -117,7 +118,7 @@ while :; do
   elif ! ls -ld /etc/pve/local 2>&1 | grep -q ^lrw; then status=no-quorum
   elif [ "$(nodes 1)" -le "$(nodes 0)" ]; then status=minority
   else status=majority; fi
-  [ $status = "$last_status" ] || since=$now heard=$now is_listed=
+  [ $status = "$last_status" ] || since=$now heard=$now
   last_status=$status
 
   if [ $status = stand-alone ]; then
@@ -130,7 +131,10 @@ while :; do
     if [ $((now - since)) -lt ${HOLD_SECONDS} ]; then say quorate, waiting ${HOLD_SECONDS} s for current configs
     elif ran_alone; then say ran alone, waiting for ProxWarden on the other node, see proxwarden status
     elif [ $status = minority ]; then ask ${ANSWER_SECONDS} || hold_replaced || end starting guests
-    else [ "$(nodes 0)" != 0 ] && [ -d ${dirname(LONE_RECORD)} ] && ask ${LOOK_SECONDS} || end starting guests
+    else
+      # After a long wait, this node's outdated configs may replace those of the others.
+      { [ "$(nodes 0)" != 0 ] && [ -d ${dirname(LONE_RECORD)} ] && ask ${LOOK_SECONDS}; } ||
+        { [ "$deadline" ] && hold_replaced; } || end starting guests
     fi
   fi
   sleep 1

@@ -48,7 +48,9 @@ const CONFIGS = {
   'qemu-server/201.conf': 'onboot: 1\n',
 };
 
-/** Boots alone. Unless an event says otherwise, the other node joins after four minutes. */
+const JOIN = `${members(1, 1)}; sed -i 's/^onboot: 1/onboot: 0/' etc/pve/nodes/*/*.conf`;
+
+/** Boots alone. Unless an event says otherwise, the other node brings the current configs after four minutes. */
 function bootAlone(
   t: TestContext,
   { configs = CONFIGS, storages }: Node,
@@ -67,7 +69,7 @@ function bootAlone(
         typeof listing === 'string' ? listing : `cat <<'END'\n${JSON.stringify(listing)}\nEND\n`,
       );
   };
-  return boot(t, { 1: ALONE, 20: skipTo(180), 185: skipTo(240), 240: members(1, 1), ...events }, { before });
+  return boot(t, { 1: ALONE, 20: skipTo(180), 185: skipTo(240), 240: JOIN, ...events }, { before });
 }
 
 const [STARTS, WAITS] = [181, 255];
@@ -96,6 +98,12 @@ for (const [title, events, second] of [
     { 182: 'touch sys/class/net/veth101i0', 184: 'touch sys/class/net/tap201i0' },
     184,
   ],
+  [
+    'autostart blocks arrive',
+    { 240: `${members(1, 1)}; mkdir etc/pve/ha; printf 'ct: 101\\n\\nvm: 201\\n' >etc/pve/ha/resources.cfg` },
+    255,
+  ],
+  ['30 minutes have passed, if their own configs prevail', { 240: members(1, 1), 260: skipTo(1795) }, 1801],
   ['root ends the wait', { 183: `touch .${CLEARED_FILE}` }, 183],
   ['30 minutes have passed', { 240: skipTo(1795) }, 1801],
 ] as const)

@@ -450,6 +450,25 @@ describe('with a separate host', () => {
     assert.ok(await house.runWithin(3, 'dns'));
   });
 
+  for (const hasHost of [false, true])
+    story(
+      `it keeps waiting if its own configs prevail, ${hasHost ? 'until a poll' : 'without a poll'}`,
+      CRON,
+      REPLACED,
+      async (house, machines) => {
+        await machines.boot(...ALONE, 'NAS');
+        await house.step(15);
+        await machines.boot('pve2', ...(hasHost ? (['cron host'] as const) : []));
+        await house.slowly(4);
+        const { lab } = house.stage;
+        assert.equal(lab.localNode('pve2').readConfigs()['nodes/pve2/lxc/1000101.conf'], undefined);
+        assert.deepEqual(
+          [house.where('dns', 'db'), lab.localNode('pve1').isHolding()],
+          [['', 'pve2/102'], !hasHost],
+        );
+      },
+    );
+
   const protectEdge = async (house: House): Promise<void> => {
     house.stage.inventory(
       withBlocks(`${CRON_INVENTORY}  edge: { vmid: 104, nodes: [pve2], checks: [tcp:10.0.0.254:80] }\n`),
