@@ -1,5 +1,6 @@
 /** Invariant 16 after a power cut, in every layout. */
 
+import { parseMark } from '../../../../lib/model/copies/witness-mark.ts';
 import { commandsOf, stepsOf } from '../../../compare/steps.ts';
 import type { House } from './house.ts';
 import type { Machines } from './machines.ts';
@@ -17,9 +18,12 @@ export function leftInSilence(house: House, machines: Machines, since: number): 
   return waitingGuests(house, machines).filter((name) => !isNamed(name));
 }
 
-/** The same, whatever the alerts say. */
+/** The same, whatever the alerts say. A mark counts too: no survivor can know that the power failed just before that start. */
 export function waitingGuests(house: House, machines: Machines): string[] {
-  return house.guests.flatMap(({ name, node }) =>
-    machines.isQuorate(node) && !house.replaced.has(name) && house.where(name)[0] === '' ? [name] : [],
-  );
+  const { archives } = house.stage.lab.storages;
+  return house.guests.flatMap(({ name, node, vmid }) => {
+    const isMarked = archives.some((one) => one.vmid === vmid && parseMark(one.notes)?.kind === 'replaced');
+    const isReplaced = house.replaced.has(name) || isMarked;
+    return machines.isQuorate(node) && !isReplaced && house.where(name)[0] === '' ? [name] : [];
+  });
 }
