@@ -1,5 +1,5 @@
 /**
- * Notices a node that was installed anew, and so has no boot hold. A token cannot read the hold's files, but it can read
+ * Notices a node that was reinstalled, and so has no boot hold. A token cannot read the hold's files, but it can read
  * the task in which the node has joined its cluster.
  */
 

@@ -61,7 +61,7 @@ export type BootVerdict =
   /** It starts in spite of `why`. `needed`: the house or the question needs it. `unheard`: nobody can be asked. */
   | { readonly kind: 'risk'; readonly why: string; readonly cause: 'needed' | 'unheard' }
   | { readonly kind: 'block'; readonly why: string }
-  /** `asksOwner`: the wait does not end by itself. */
+  /** `asksOwner`: the guest needs an answer from the owner. */
   | { readonly kind: 'wait'; readonly why: string; readonly asksOwner: boolean };
 
 export interface HeldGuest extends Pick<DueCopy, 'starter'> {
