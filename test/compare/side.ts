@@ -24,14 +24,21 @@ import { Result } from './outcome.ts';
 
 export const CACHE = '.build/compare';
 
-/** Lets the harness run the commands of the sources in `dir`. */
-function commandsFrom(dir: string): Plugin {
+/** The lab's model of the boot hold. The hold is a part of the program, so each side plays with its own. */
+const HOLD = 'lib/lab/cluster/boot-hold.ts';
+
+/** Lets the harness run the commands and the boot hold of the sources in `dir`. */
+function programFrom(dir: string): Plugin {
   return {
-    name: 'commands',
-    setup: (bundler) =>
+    name: 'program',
+    setup(bundler) {
       bundler.onResolve({ filter: /\/(lib\/cli\/main|scripts\/commands)\.ts$/ }, ({ path, importer }) =>
         relative('.', importer).startsWith('test/') ? { path: join(dir, path.replace(/^[./]+/, '')) } : null,
-      ),
+      );
+      bundler.onLoad({ filter: /boot-hold\.ts$/ }, ({ path }) =>
+        relative('.', path) === HOLD ? { contents: readFileSync(join(dir, HOLD)), loader: 'ts' } : null,
+      );
+    },
   };
 }
 
@@ -40,7 +47,7 @@ export class Side {
   readonly results = new Map<number, Result>();
   /** Some results are from before the lab or the harness changed. */
   isStale = false;
-  readonly #worker: readonly string[];
+  readonly #worker: string;
   readonly #cache: string;
 
   /** `commit`: its full hash; null: the working tree. `work`: a temporary directory inside the clone. */
@@ -58,7 +65,7 @@ export class Side {
       format: 'esm',
       target: 'node20',
       ...YARGS_REPLACEMENTS,
-      plugins: [...YARGS_REPLACEMENTS.plugins, ...(commit === null ? [] : [commandsFrom(dir)])],
+      plugins: [...YARGS_REPLACEMENTS.plugins, ...(commit === null ? [] : [programFrom(dir)])],
       define: { PROXWARDEN_VERSION: '"test"', PROXWARDEN_BUILD: '"test"' },
       banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
     });
@@ -69,15 +76,13 @@ export class Side {
       hash.update(readFileSync(file));
     mkdirSync(CACHE, { recursive: true });
     const cache = join(CACHE, `${commit?.slice(0, 9) ?? 'tree'}-${hash.digest('hex').slice(0, 16)}.jsonl`);
-    const localNode = join(commit === null ? '.' : dir, 'lib/model/cluster/local-node.ts');
-    const asksAtBoot = existsSync(localNode) && readFileSync(localNode, 'utf8').includes('answerHold');
-    const side = new Side([outfile, asksAtBoot ? 'current-hold' : 'older-hold'], cache);
+    const side = new Side(outfile, cache);
     if (STALE && commit !== null) side.#loadStale(commit);
     side.#load(cache);
     return side;
   }
 
-  private constructor(worker: readonly string[], cache: string) {
+  private constructor(worker: string, cache: string) {
     this.#worker = worker;
     this.#cache = cache;
   }
@@ -110,7 +115,7 @@ export class Side {
 
   /** Plays those seeds in one process. `beyond`: the file in which it records connections beyond loopback. */
   async play(seeds: readonly number[], beyond: string, onResult: () => void): Promise<void> {
-    const worker = spawn(process.execPath, [...V8_FLAGS, ...this.#worker, ...seeds.map(String)], {
+    const worker = spawn(process.execPath, [...V8_FLAGS, this.#worker, ...seeds.map(String)], {
       stdio: ['ignore', 'pipe', 'inherit'],
       env: { ...process.env, TZ: 'UTC', PROXWARDEN_BEYOND: beyond },
     });
