@@ -213,3 +213,18 @@ export function quotedSteps(
     }),
   );
 }
+
+/** Whether a queued notice waits for the next step of an incident, since it would quote one that may be outdated. */
+export function awaitsStep(
+  notice: Notice,
+  incidents: Incidents,
+  target: NotifyTarget,
+  progress: Progress,
+): boolean {
+  if (notice.urgency === 'urgent' || notice.next !== undefined || notice.about?.kind === 'request')
+    return false;
+  const soon = Object.entries(incidents).flatMap(([guest, incident]) =>
+    reasonToSend(compare(incident, guest, target, progress)) === 'soon' ? guest : [],
+  );
+  return soon.length > 0 && guestsOf(notice).every((guest) => soon.includes(guest));
+}

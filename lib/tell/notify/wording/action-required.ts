@@ -2,9 +2,11 @@
 
 import { currentSlowness } from '../../../decide/health/slow.ts';
 import { isEndedByReturn } from '../../../decide/nodes/recheck-after-return.ts';
+import { expectedArrivals } from '../../../decide/times/forecast.ts';
 import { nodeKey, nodeOfHost, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { conditionOf, kindOf } from '../../../model/conditions.ts';
 import { INTERNAL } from '../../../model/internal.ts';
+import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import type { Claim, Item } from '../../../model/items.ts';
 import type { Remedy } from '../../../model/remedy.ts';
 import type { Need } from '../../../model/state/need.ts';
@@ -22,6 +24,9 @@ import { failedRunKey } from '../conditions/failed-run-alert.ts';
 import { errorStateReason } from '../conditions/guest-alerts.ts';
 import { claimsOf, itemsOf } from '../facts/items.ts';
 import { worded, type Notice } from '../facts/notices.ts';
+import type { Progress } from '../facts/progress.ts';
+import type { Incidents } from '../incidents/incident.ts';
+import { quotedSteps } from '../incidents/news.ts';
 import type { OpenAlert } from './compose.ts';
 
 /** `since`: epoch ms. */
@@ -133,6 +138,21 @@ export function withWaysBack(
     };
   });
   return [...own, ...needs.filter(({ container }) => !own.some((each) => each.container === container))];
+}
+
+/** The notices of a message, and the earlier alerts that it must not bury. */
+export function withOpenSteps(
+  notices: readonly Notice[],
+  incidents: Incidents,
+  target: NotifyTarget,
+  progress: Progress,
+): { readonly notices: readonly Notice[]; readonly open: readonly OpenAlert[] } {
+  const { state, running } = progress;
+  const busy = [...running.map(({ container }) => container), ...expectedArrivals(running, state).keys()];
+  return {
+    notices,
+    open: openAlerts(state, new Set(busy), quotedSteps(incidents, target, notices, progress)),
+  };
 }
 
 /** The sent alerts that are known to still require action. `quoted`: as incidents/news.ts returns it. */
