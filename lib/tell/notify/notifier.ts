@@ -1,6 +1,5 @@
 /** Queues notices in the outbox and delivers them. */
 
-import { expectedArrivals } from '../../decide/times/forecast.ts';
 import { mainTargets, type NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { State } from '../../model/state/state.ts';
@@ -20,12 +19,12 @@ import { withHost, type Button, type Message } from './facts/message.ts';
 import type { Notice } from './facts/notices.ts';
 import type { Progress } from './facts/progress.ts';
 import { isProgram, type Incidents } from './incidents/incident.ts';
-import { promisedTimes, quotedSteps, recordMessage } from './incidents/news.ts';
+import { promisedTimes, recordMessage } from './incidents/news.ts';
 import type { Findings } from './incidents/standing.ts';
 import { awaitsOthers, isEventOpen } from './queue/bundling.ts';
 import type { OutboxStore } from './queue/outbox.ts';
 import type { OutboxEntry } from './queue/queue.ts';
-import { openAlerts, unlessChoiceIsOpen } from './wording/action-required.ts';
+import { unlessChoiceIsOpen, withOpenSteps } from './wording/action-required.ts';
 import { atDelivery } from './wording/at-delivery.ts';
 import { composeMessage, type OpenAlert } from './wording/compose.ts';
 import { withoutEndedWarnings, withoutLogDetails } from './wording/for-people.ts';
@@ -109,9 +108,7 @@ export function createNotifier({
     return tolerate(() => outbox.waiting())?.filter(({ failure }) => failure !== null) ?? [];
   }
 
-  function messageFor(target: NotifyTarget, notices: readonly Notice[]): Message {
-    const present = readProgress();
-    const open = present === undefined ? [] : openSteps(target, notices, present);
+  function messageFor(target: NotifyTarget, notices: readonly Notice[], open: readonly OpenAlert[]): Message {
     // A notice is news to a target that does not get the one that it follows.
     const own = notices.map((notice) =>
       notice.follows === undefined || target.topics.includes(notice.follows)
@@ -125,11 +122,16 @@ export function createNotifier({
     return buttons.length === 0 ? message : { ...message, buttons };
   }
 
-  function openSteps(target: NotifyTarget, notices: readonly Notice[], present: Progress): OpenAlert[] {
-    const { state, running } = present;
-    const busy = [...running.map(({ container }) => container), ...expectedArrivals(running, state).keys()];
-    const quoted = quotedSteps(tolerate(() => outbox.incidents()) ?? {}, target, notices, present);
-    return openAlerts(state, new Set(busy), quoted);
+  function contentFor(target: NotifyTarget, news: readonly Notice[]): ReturnType<typeof withOpenSteps> {
+    const present = target === CLUSTER_LOG ? undefined : readProgress();
+    if (present === undefined) return { notices: asOfNow(news), open: [] };
+    const { notices, open } = withOpenSteps(
+      asOfNow(news),
+      tolerate(() => outbox.incidents()) ?? {},
+      target,
+      present,
+    );
+    return { notices: notices.map(sanitize), open };
   }
 
   /** An alert matters more than its button or its bundling, so their errors are only reported. */
@@ -186,7 +188,7 @@ export function createNotifier({
     // A notice that has joined since may be an alarm, which needs the message's own title and buttons.
     const isRetry = entries.every((entry) => entry.delivered !== undefined);
     const delivered = new Set(isRetry ? first?.delivered : []);
-    const [current, before] = [asOfNow(news), delivered.size];
+    const [{ notices: current, open }, before] = [contentFor(target, news), delivered.size];
     const recordCurrent = (incidents: Incidents): void => record(incidents, target, current);
     try {
       if (target === CLUSTER_LOG)
@@ -194,7 +196,7 @@ export function createNotifier({
       else if (mailedAt === undefined)
         await waitingFor(
           `${target.name} to accept a notification`,
-          deliver(target, messageFor(target, current), runtime, signal, delivered),
+          deliver(target, messageFor(target, current, open), runtime, signal, delivered),
         );
       else if (await isMailQueued(mailedAt, runtime, signal))
         throw new MailQueuedError(mailedAt, first?.failedBesideMail);

@@ -17,7 +17,8 @@ import { StateError } from '../../../util/errors.ts';
 import { DAY_MS } from '../../../util/units.ts';
 import type { Notice } from '../facts/notices.ts';
 import type { Progress } from '../facts/progress.ts';
-import { guestsOf, type Incidents } from '../incidents/incident.ts';
+import type { Incidents } from '../incidents/incident.ts';
+import { awaitsStep } from '../incidents/news.ts';
 import { applyFindings, type Findings } from '../incidents/standing.ts';
 import { bundle } from './bundling.ts';
 import { correctFutureTimes } from './future-times.ts';
@@ -125,10 +126,11 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
       const now = clock.now();
       const names = new Set(targets.map((target) => target.name));
       const isFree = (entry: OutboxEntry): boolean => isDue(entry, host, now);
-      const addNews = (outbox: Outbox, target: NotifyTarget): ReadonlySet<string> => {
+      const addNews = (outbox: Outbox, target: NotifyTarget): Progress | undefined => {
         const present =
           outbox.held.length + Object.keys(outbox.incidents).length > 0 ? progress?.() : undefined;
-        return present === undefined ? new Set() : queueNews(outbox, target, present, isFree);
+        if (present !== undefined) queueNews(outbox, target, present, isFree);
+        return present;
       };
       if (
         read().waiting.length === 0 &&
@@ -139,14 +141,13 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
         for (const list of ['waiting', 'held'] as const)
           outbox[list] = outbox[list].filter((entry) => names.has(entry.target));
         return only.flatMap((target) => {
-          const soon = addNews(outbox, target);
-          // A message without a step of its own would quote one that may be outdated.
-          const awaitsIncident = (notice: Notice): boolean =>
-            soon.size > 0 && quotesStep(notice) && guestsOf(notice).every((guest) => soon.has(guest));
+          const present = addNews(outbox, target);
           const { send, drop } = bundle(
             target,
             outbox.waiting.filter((entry) => entry.target === target.name && isFree(entry)),
-            (notice) => awaitsIncident(notice) || isOpen(notice),
+            (notice) =>
+              (present !== undefined && awaitsStep(notice, outbox.incidents, target, present)) ||
+              isOpen(notice),
           );
           outbox.waiting = outbox.waiting.filter((entry) => !drop.includes(entry));
           if (send.length > 0 && target.via.kind === 'ntfy') {
@@ -226,8 +227,4 @@ function revokes(later: OutboxEntry, { target, notice }: OutboxEntry): boolean {
       (claim) => claim.state === 'present' && claim.condition === condition && claim.subject === subject,
     ) === true;
   return later.target === target && later.notice.at > notice.at && notice.claims?.some(isRaised) === true;
-}
-
-function quotesStep({ urgency, next, about }: Notice): boolean {
-  return urgency !== 'urgent' && next === undefined && about?.kind !== 'request';
 }

@@ -111,14 +111,14 @@ function entryFor({ name }: NotifyTarget, notice: Notice): OutboxEntry {
 
 /**
  * Queues what the incidents have to tell a target, in place of what they have queued before. `isFree`: no other run is
- * sending the entry, and no retry is pending. Returns the guests that may have news soon.
+ * sending the entry, and no retry is pending.
  */
 export function queueNews(
   outbox: Outbox,
   target: NotifyTarget,
   progress: Progress,
   isFree: (entry: OutboxEntry) => boolean,
-): Set<string> {
+): void {
   for (const guest of Object.keys(outbox.incidents))
     if (hasEnded(progress.state, guest)) delete outbox.incidents[guest];
   // What has partly arrived counts as sent, and only awaits its retries.
@@ -129,13 +129,12 @@ export function queueNews(
     entries.flatMap((entry) => guestsOf(entry.notice).map((guest) => ({ guest, entry }))),
     ({ guest }) => guest,
   );
-  const [soon, replaced, news] = [new Set<string>(), new Set<string>(), new Map<string, Notice>()];
+  const [replaced, news] = [new Set<string>(), new Map<string, Notice>()];
   for (const [guest, incident] of Object.entries(outbox.incidents)) {
     const comparison = compare(incident, guest, target, progress);
     // An alert from another outbox must keep the step with which it was first seen.
     if (comparison.last !== undefined) incident.sent[target.name] = comparison.last;
     const notices = newsOf(comparison, guest, target, progress);
-    if (notices === 'soon') soon.add(guest);
     const own = (queued.get(guest) ?? []).map(({ entry }) => entry);
     if (notices === 'soon' || own.some((entry) => entry.isDerived === true && !isFree(entry))) continue;
     const wanted = notices.filter((notice) => wants(target.topics, notice));
@@ -151,7 +150,6 @@ export function queueNews(
     ...[...news.values()].map((notice) => ({ ...entryFor(target, notice), isDerived: true as const })),
     ...releasedAsides(outbox, target, new Set(queued.keys()), [...news.values()], progress),
   ];
-  return soon;
 }
 
 /** A queued step keeps its place and its retries, since its text is renewed at the delivery. So does a failed promise. */
