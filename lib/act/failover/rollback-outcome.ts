@@ -11,6 +11,7 @@ import { hintOf, nextStep } from '../../model/remedy.ts';
 import { stepLabel } from '../../model/step-names.ts';
 import { messageOf } from '../../util/errors.ts';
 import { copiesAbandonedBy } from '../copy/abandoned.ts';
+import { PeerRecoveryError } from '../copy/start/start-gate.ts';
 import { failedOutcome, isRepeated } from '../operation/failure.ts';
 import { ActionRequiredError, type OperationOutcome } from '../operation/outcome.ts';
 import type { OperationContext } from '../operation/steps.ts';
@@ -22,8 +23,12 @@ export function incompleteOutcome(
   cause: unknown,
   failures: ReadonlyMap<string, unknown>,
 ): OperationOutcome {
+  const ofSource = failures.size === 1 ? failures.get('undo: source') : undefined;
+  // The other instance yields to a source that has newer data, and a later poll starts that.
+  if (ofSource instanceof PeerRecoveryError)
+    return { status: 'cancelled', text: `${messageOf(cause)}; ${messageOf(ofSource)}` };
   // Nothing is left to revert: the guest is now like any other of its failed node.
-  if (failures.size === 1 && isUnreachableError(failures.get('undo: source')))
+  if (isUnreachableError(ofSource))
     return {
       status: 'cancelled',
       text: `${action.from.node} has failed during the move: ${messageOf(cause)}`,

@@ -10,6 +10,7 @@ import { failuresWithoutNode } from '../../../decide/gates/retry.ts';
 import { waysBack } from '../../../decide/guest/way-back.ts';
 import { FALLBACK_PART } from '../../../decide/health/dead-disk.ts';
 import { knownOffline } from '../../../decide/health/verdict.ts';
+import { waitsForPeer } from '../../../decide/mutual/instances.ts';
 import { isAwaitingPeer } from '../../../decide/mutual/silent-peer.ts';
 import { decideByHand, nodesDown } from '../../../decide/requests/node-down.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
@@ -109,7 +110,9 @@ function obstacles(
   running: readonly Operation[],
 ): Reasons {
   const ofNode = nodeDownReasons(situation, decisions);
-  const off = new Set(guestsInErrorState(state, decisions));
+  // The step of an earlier failure is outdated while the other instance of a mutual pair recovers the guest.
+  const own = decisions.filter((each) => each.verdict.kind !== 'unhealthy' || !waitsForPeer(each));
+  const off = new Set(guestsInErrorState(state, own));
   const reasons: Reasons = new Map();
   for (const name of off)
     // The owner's failover ends the error state if it succeeds.
