@@ -134,27 +134,39 @@ function leadsToCurrent(input: HistoryInput, from: Handover['heir']): boolean {
 }
 
 /** The line of the one copy that was restored to replace this one; null: there is none, or there are several. */
-function successorOf(
+function successorOf(input: HistoryInput, old: Handover['heir']): Lineage | null {
+  const [line, second] = takeoversOf(input, old);
+  return line !== undefined && second === undefined && isRestored(line) ? line : null;
+}
+
+/** The lines of the copies that have replaced this one, newest first. A failover that tries several nodes leaves several. */
+function takeoversOf(
   { container, observation: { clusters, backups } }: Pick<HistoryInput, 'container' | 'observation'>,
   old: Handover['heir'],
-): Lineage | null {
+): Lineage[] {
   const isNext = (line: Lineage): boolean => line.container === container && tookOverFrom(line, old);
-  const [next, second] = Object.values(clusters).flatMap(({ cluster, lineages }) =>
+  const lines = Object.values(clusters).flatMap(({ cluster, lineages }) =>
     lineages.flatMap(({ node, vmid, line }) =>
       lineageMatchesGuest(line, { cluster, node, vmid }) && isNext(line) ? [line] : [],
     ),
   );
+  if (lines.length > 0) return lines.toSorted((a, b) => b.epoch - a.epoch);
   // A copy that was deleted for a failback is known only from its backups.
-  const line = next ?? backups.flatMap(({ archived }) => archived?.lineage ?? []).find(isNext);
-  // An adopted or reinstated guest supersedes a copy without getting any of its data.
-  const isRestored = line?.phase === 'live' && line.was === undefined && line.adopted === undefined;
-  return isRestored && second === undefined ? line : null;
+  return backups
+    .flatMap(({ archived }) => archived?.lineage ?? [])
+    .filter(isNext)
+    .slice(0, 1);
+}
+
+/** An adopted or reinstated guest supersedes a copy without getting any of its data. */
+function isRestored({ phase, was, adopted }: Lineage): boolean {
+  return phase === 'live' && was === undefined && adopted === undefined;
 }
 
 /** Whether a failover has replaced the copy with a backup from before its last run. */
 export function hasLostChanges(input: Pick<HistoryInput, 'container' | 'observation'>, old: Copy): boolean {
-  const next = successorOf(input, old);
-  return next !== null && next.whole !== 'yes';
+  const [next] = takeoversOf(input, old);
+  return next !== undefined && isRestored(next) && next.whole !== 'yes';
 }
 
 const RUN_TEXTS: Readonly<Record<LastRun['event'], string>> = {

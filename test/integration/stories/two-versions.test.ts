@@ -33,6 +33,29 @@ story('the original of a planned move has no such changes', { nodes: 3 }, async 
   assert.doesNotMatch([output, ...received().map(({ text }) => text)].join().replaceAll(/\s+/g, ' '), LOST);
 });
 
+story('the lost changes are on the copy whose node has failed', { nodes: 3 }, async (play) => {
+  play.edit(['guests', 'web', 'nodes'], ['pve1', 'pve2', 'pve3']);
+  await play.firstMove();
+  play.breakService('pve1');
+  await play.home.step('kill pve2');
+  await play.minutes(5);
+  await play.run('failover --node pve2');
+  assert.equal(play.running?.node, 'pve3');
+  play.fixService();
+  const received = play.listen();
+  await play.home.step('revive pve2');
+  await play.minutes(15);
+  assert.match(
+    received().at(-1)?.text ?? '',
+    /old CT 1000101 on pve2.*\nIt has the changes that the failover lost/,
+  );
+  const later = play.listen();
+  const { output } = await play.run('failback web --original-vmid --yes');
+  const said = [output, (await play.run('status')).output, ...later().map(({ text }) => text)];
+  assert.match(output, /the original's data is in/);
+  assert.doesNotMatch(said.join().replaceAll(/\s+/g, ' '), LOST);
+});
+
 for (const end of ['kill pve2', 'stop 1000101 by hand'])
   story(`a choice is a message of its own, with the true periods (${end})`, { nodes: 3 }, async (play) => {
     const { home, stage } = play;
