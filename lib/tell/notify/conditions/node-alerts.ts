@@ -2,6 +2,7 @@
 
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { lastBackupOf } from '../../../decide/backups/last-backups.ts';
+import { isQuorumLossLasting, missedBackupsText } from '../../../decide/backups/without-quorum.ts';
 import type { HeldGuest } from '../../../decide/boot/boot-rule.ts';
 import { maintenanceGate } from '../../../decide/brakes/suspensions.ts';
 import { reconnectAdvice, restartCorosyncCommand } from '../../../decide/nodes/disagreement.ts';
@@ -24,8 +25,8 @@ import { advice, nextStep } from '../../../model/remedy.ts';
 import type { Isolation } from '../../../model/state/own-node.ts';
 import { STATE_FORMAT } from '../../../model/state/release.ts';
 import { lastPollOn, releaseOn } from '../../../state/installed-nodes.ts';
-import { counted, listed } from '../../../util/text.ts';
-import { DAY_MS, formatMoment, HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
+import { capitalize, counted, listed } from '../../../util/text.ts';
+import { DAY_MS, formatMoment, MINUTE_MS } from '../../../util/units.ts';
 import { worded, type Alert } from '../facts/notices.ts';
 import { failedNode, unlistedText } from './node-down.ts';
 import { stepForOlderNode } from './upgrade-alerts.ts';
@@ -35,8 +36,6 @@ const LATE_MS = 1.5 * MINUTE_MS;
 /** The time for a node to start its services after a boot or an upgrade. */
 const STARTUP_MS = 3 * MINUTE_MS;
 const LIST_MAX = 30;
-/** A node without quorum makes no backups. The first reminder follows this time. */
-const WITHOUT_QUORUM_MS = HOUR_MS;
 
 /** Nodes that are online and do not poll. Any poll of such a node ends the delay, so rare polls raise no alert. */
 export function stoppedServiceAlerts({ state, observation }: RunResult): Alert[] {
@@ -97,7 +96,7 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
     about: { ...content.about, omitted: [...omitted, ...(areInTitle ? silent : [])] },
     key: 'sight',
     container: null,
-    text: [content.text, ...silent].join('. '),
+    text: [content.text, ...missedBackupsText(result).map(capitalize), ...silent].join('. '),
     parts: [...parts, ...failing],
     delayMs: isExpected ? ALERT_DELAY_MS : QUORUM_ALERT_DELAY_MS,
     // Its API may not have started yet, and the alert may date from before the boot.
@@ -144,6 +143,7 @@ function noWitnessAlert(
   const [others, peer] = [listed(absent), { cluster, node: absent[0] ?? '' }];
   const waiting = held.filter(({ asksOwner }) => asksOwner);
   const names = waiting.map(({ name }) => name);
+  const reasons = [...new Set(waiting.map(({ why }) => why))];
   // They have started without ProxWarden, and only the conversion of the state waits.
   const running = observation.clusters[cluster]?.details.filter(({ status }) => status === 'running') ?? [];
   const areUp = waiting.length > 0 && waiting.every(({ vmid }) => running.some((each) => each.vmid === vmid));
@@ -167,7 +167,7 @@ function noWitnessAlert(
       ...(areUp ? { kind: 'unprotected', guests: names } : {}),
       ...(peerGuests.length === 0 ? {} : lastBackupOf(state, peerGuests, observation.at)),
     },
-    text: `${node} has booted without ${others}, and cannot rule out a failover of its guests, because ${listed([...new Set(waiting.map(({ why }) => why))])}${areUp ? '' : `. Waiting: ${listed(names, LIST_MAX)}`}${down}${held.some(({ starter }) => starter === 'node') ? noJobsOn(node) : ''}`,
+    text: `${node} has booted without ${others}, and cannot rule out a failover of its guests${reasons.length === 0 ? '' : `, because ${listed(reasons)}`}${areUp || names.length === 0 ? '' : `. Waiting: ${listed(names, LIST_MAX)}`}${down}${held.some(({ starter }) => starter === 'node') ? noJobsOn(node) : ''}`,
     ...nextStep(next),
     parts: names,
     // After a power cut, the other nodes and the backup storage may still be booting.
@@ -236,9 +236,9 @@ function describeIsolation(
   const refusal = loneRefusal({ inventory, observation, state }, nodes);
   const waiting = guestsAwaitingQuorum({ state, observation }, cluster, busy);
   const isResponding = hasResponded(observation, peer);
-  const hasLasted = observation.at - (state.needs['sight']?.since ?? Infinity) >= WITHOUT_QUORUM_MS;
   // Cutting a node's power must gain something: a guest that is down, or in the long run the backups.
-  const isWorthIt = failing.length + waiting.length > 0 || (hasLasted && !isResponding);
+  const isWorthIt =
+    failing.length + waiting.length > 0 || (isQuorumLossLasting({ state, observation }) && !isResponding);
   if (refusal !== null)
     return {
       about: { ...about, omitted: [lacks, ...(refusal.errors === undefined ? [] : [refusal.errors])] },

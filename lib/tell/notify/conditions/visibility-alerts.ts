@@ -2,6 +2,7 @@
 
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { lastBackupOf } from '../../../decide/backups/last-backups.ts';
+import { missedBackupsText } from '../../../decide/backups/without-quorum.ts';
 import { stoppingGate } from '../../../decide/gate.ts';
 import { hasConnectivity } from '../../../decide/health/connectivity.ts';
 import { bootOrder } from '../../../decide/nodes/boot-order.ts';
@@ -99,6 +100,7 @@ export function visibilityAlerts(
       : ALERT_DELAY_MS;
   const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
   const about: KnownAbout = blind ? aboutVisibility(state, observation, problems) : { kind: 'impaired' };
+  const details = [...texts, ...missedBackupsText({ state, observation })];
   return texts.length === 0
     ? []
     : [
@@ -106,11 +108,11 @@ export function visibilityAlerts(
           key: 'sight',
           container: null,
           about,
-          text: texts.join('; '),
+          text: details.join('; '),
           ...(next === undefined ? {} : { next }),
           ...(remedies.length === 0 ? {} : { remedies }),
           ...stepWithoutCanaries({ state, observation }, inventory, about),
-          ...aboutFailedNode({ state, observation }, inventory, texts),
+          ...aboutFailedNode({ state, observation }, inventory, details),
           delayMs: isPlanned ? Infinity : delayMs,
           ...(problems.length === texts.length &&
           problems.every(({ cluster }) => isKnownOutage(state, cluster))
