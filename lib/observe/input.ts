@@ -28,6 +28,8 @@ export interface ObserveInput {
   readonly suspects?: readonly { readonly cluster: string; readonly node: string }[] | undefined;
   /** false: skips backups, which take a while to read. Default true. */
   readonly backups?: boolean | undefined;
+  /** The backup storages that this run has just listed, whatever the cluster reports about them. */
+  readonly listedStorages?: readonly string[] | undefined;
   /** Reads the snapshots of every failing guest, and not just of those that are due for a move. */
   readonly snapshots?: true;
   /**

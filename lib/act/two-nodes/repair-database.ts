@@ -87,9 +87,11 @@ function reportRepair(
   const sentence = (start: string, items: readonly string[]): string[] =>
     items.length === 0 ? [] : [`${start} ${listed(items, LIST_MAX)}.`];
   const next =
-    Object.keys(files).length === 0
+    lost.length === 0
       ? undefined
-      : `Compare the files in ${dir} on ${node} with those in /etc/pve (docs/two-nodes.md).`;
+      : Object.keys(files).length === 0
+        ? 'Delete those files or guests again.'
+        : `Compare the files in ${dir} on ${node} with those in /etc/pve (docs/two-nodes.md).`;
   const text = [
     `Both nodes have had quorum alone, so Proxmox VE has replaced /etc/pve of ${node} with that of ${peer}.`,
     ...sentence('ProxWarden has put back the config of', restored.map(nameOf)),
@@ -100,7 +102,7 @@ function reportRepair(
   ].join(' ');
   reporter.report({
     kind: 'note',
-    level: 'warn',
+    level: next === undefined && displaced.length === 0 ? 'info' : 'warn',
     container: null,
     title: `the configs of ${peer} have replaced those of ${node}`,
     text,

@@ -24,6 +24,8 @@ export const StorageView = z.object({
   host: z.string().optional(),
   /** The node timed out on activating the storage, which the cluster's list may still show as active. */
   isHung: z.literal(true).optional(),
+  /** The node has activated the storage, which the cluster's list still shows as inactive. */
+  hasReturned: z.literal(true).optional(),
   /** Neither the cluster's list nor the node reports its size, so a restore could fill it unnoticed. */
   isUnmeasurable: z.literal(true).optional(),
 });

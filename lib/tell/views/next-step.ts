@@ -1,6 +1,7 @@
-/** Says for `status` what ProxWarden does next about a failing guest, and when. It reads only the state. Pure. */
+/** Says for `status` what ProxWarden does next about a failing guest, and when. Pure. */
 
 import { hasFailedWhileOnline, retryPauseMs } from '../../decide/brakes/failure-policy.ts';
+import { gatesFor } from '../../decide/gate.ts';
 import { fenceBackoffMs } from '../../decide/gates/may-fence.ts';
 import { busyGraceLeftMs } from '../../decide/health/activity.ts';
 import { crashGraceEnd, graceLeftMs } from '../../decide/health/grace.ts';
@@ -8,9 +9,11 @@ import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
 import { startGraceLeftMs } from '../../decide/health/start-times.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
+import type { Gate } from '../../model/decision.ts';
 import { mayRestart } from '../../model/inventory/consent.ts';
 import { provesOff } from '../../model/inventory/fence.ts';
 import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { Situation } from '../../model/situation.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import { storedDecision } from '../../model/state/told.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -20,23 +23,42 @@ type Step = 'alert' | 'start' | 'restart' | 'failover';
 
 /** The gates whose end the state shows. */
 const TIMED_GATES = new Set(['grace', 'retry']);
+/** The step and its time allow for these gates. Lowered votes restore the quorum only when the failover is due. */
+const FORESEEN_GATES = new Set(['auto', 'retry', 'quorum']);
 const ROUND_MS = 10_000;
 
-/** Adds the next step to the row of a failing guest. A blocked guest has its step among the required actions. */
-export function withNextStep(row: StatusRow, inventory: Inventory, state: State, now: number): StatusRow {
+/**
+ * Adds the next step to the row of a failing guest. A blocked guest has its step among the required actions. `gates`: those
+ * of its automatic actions, by the last poll.
+ */
+export function withNextStep(
+  row: StatusRow,
+  { inventory, state, now }: Omit<Situation, 'observation'>,
+  gates: readonly Gate[],
+): StatusRow {
   const [guest, record] = [inventory.guests[row.container], state.containers[row.container]];
   if (guest === undefined || record?.verdict?.kind !== 'unhealthy') return row;
   const { kind, failedGates = [] } = storedDecision(state.told, guest.name) ?? {};
   if (kind === 'blocked' || row.error !== null || row.maintenance !== null || state.paused !== null)
     return row;
-  const step = stepOf(guest, record, inventory);
+  const intended = stepOf(guest, record, inventory);
+  const obstacle = obstacleOf(intended, gates);
+  const step = obstacle === undefined ? intended : 'alert';
   if (step === 'alert' && record.down) return row;
   const leftMs = Math.ceil(timeLeftMs(guest, record, step, state, now) / ROUND_MS) * ROUND_MS;
   const time = leftMs <= 0 ? 'at the next poll' : `in about ${formatDuration(leftMs)}`;
   const when = failedGates.every((gate) => TIMED_GATES.has(gate))
     ? time
     : `after a wait that \`proxwarden decide ${guest.name}\` explains`;
-  return { ...row, detail: `${row.detail}; next: ${step} ${when}` };
+  const cause = obstacle === undefined ? '' : `, because ${obstacle.evidence}`;
+  return { ...row, detail: `${row.detail}; next: ${step} ${when}${cause}` };
+}
+
+function obstacleOf(step: Step, gates: readonly Gate[]): Gate | undefined {
+  if (step === 'alert') return undefined;
+  return gatesFor(step === 'failover' ? 'move' : step, gates).find(
+    ({ gate, ok, waits }) => !ok && waits !== true && !FORESEEN_GATES.has(gate),
+  );
 }
 
 function stepOf(

@@ -29,6 +29,15 @@ test('status announces only an alert without automatic failover, and nothing dur
     await home.step('run pause', 'run status --json', 'expect not said /; next: /');
   }));
 
+test('status announces no failover that the cooldown forbids', () =>
+  new Unattended('a container').play(async (home) => {
+    await home.step('run failover web --planned --yes');
+    await home.minutes(6);
+    await home.step('break web');
+    await home.minutes(1);
+    await home.step('run status --json', 'expect said /next: alert .*, because the last failover was/');
+  }));
+
 test('status advises to power a fenced node on only after its failovers', () =>
   new Unattended('a container').play(async (home) => {
     await home.step('after /POST .nodes.pve2.lxc /: runner dies', 'kill pve1');
