@@ -37,8 +37,10 @@ export function powerOnAfterFailovers(
 export function poweredOffTime(
   { fenced }: Pick<State, 'fenced'>,
   place: string,
-  answeredAt: number,
+  answeredAt: number | undefined,
 ): number | null {
   const offAt = fenced[place]?.offAt ?? null;
-  return offAt !== null && answeredAt <= offAt + MEMBERSHIP_LAG_MS ? offAt : null;
+  return offAt !== null && (answeredAt === undefined || answeredAt <= offAt + MEMBERSHIP_LAG_MS)
+    ? offAt
+    : null;
 }

@@ -137,7 +137,7 @@ function poweredOffAlerts(
   return Object.entries(inventory.clusters).flatMap(([cluster, { nodes }]) =>
     Object.keys(nodes).flatMap((node) => {
       const place = nodeKey({ cluster, node });
-      return poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0) === null ||
+      return poweredOffTime(state, place, state.lastSeenOnline[place]) === null ||
         isBeingPowerCycled(state, place, now)
         ? []
         : [

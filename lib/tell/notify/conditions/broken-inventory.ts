@@ -107,8 +107,9 @@ export function mergeAcrossHosts(
   const others: State['needs'] = {};
   for (const [key, need] of Object.entries(needs)) {
     const { kind, name: whose = '' } = conditionOf(key) ?? {};
+    const polledAt = runners[whose];
     if ((kind !== 'inventory' && kind !== 'sync') || key === reportedKey) known[key] = need;
-    else if (whose !== host && now - (runners[whose] ?? 0) < HOST_STALE_MS) others[key] = need;
+    else if (whose !== host && polledAt !== undefined && now - polledAt < HOST_STALE_MS) others[key] = need;
     // If a new error replaced this one, the alert is not resolved. The new error is reported separately.
     else if (mine === undefined || kind === 'sync') known[key] = need;
   }

@@ -88,9 +88,10 @@ export function withDowntime(alerts: readonly Alert[], result: RunResult, presen
       return overdueAlert(decision, dueAt - PATIENCE_MS, alerts, result, present);
     if (verdict.kind !== 'inconclusive' || record.stoppedByHand !== null) return [];
     // The failure may be older than the doubt: one poll is slow, or all guests of a node are still booting.
-    const bootedAt = now - uptimeMs(observation, decision);
+    const uptime = uptimeSeconds(observation, decision);
+    const settledAt = uptime == null ? dueAt : Math.max(dueAt, now - uptime * 1000 + PATIENCE_MS);
     if (visibility !== undefined) {
-      unseen.set(container, isOverdue && now >= bootedAt + PATIENCE_MS);
+      unseen.set(container, now >= settledAt);
       return [];
     }
     if (current === null && isVmidMissing(guest, observation)) {
@@ -99,7 +100,7 @@ export function withDowntime(alerts: readonly Alert[], result: RunResult, presen
     }
     const { evidence = verdict.reason, flip } = stoppingGate(decision) ?? {};
     const next = flip ?? 'run `proxwarden check` to find the cause; ProxWarden takes no action';
-    return now >= Math.max(dueAt, bootedAt + PATIENCE_MS) - MINUTE_MS
+    return now >= settledAt - MINUTE_MS
       ? [{ ...alert('maybe-down', evidence, next), delayMs: QUORUM_ALERT_DELAY_MS }]
       : [];
   });
@@ -116,9 +117,11 @@ export function withDowntime(alerts: readonly Alert[], result: RunResult, presen
   return withLastingOutages(all, state, now);
 }
 
-function uptimeMs({ clusters }: RunResult['observation'], { current }: Decision): number {
-  const node = clusters[current?.cluster ?? '']?.nodes.find(({ name }) => name === current?.node);
-  return (node?.uptimeSeconds ?? Infinity) * 1000;
+function uptimeSeconds(
+  { clusters }: RunResult['observation'],
+  { current }: Decision,
+): number | null | undefined {
+  return clusters[current?.cluster ?? '']?.nodes.find(({ name }) => name === current?.node)?.uptimeSeconds;
 }
 
 /**
@@ -137,12 +140,12 @@ function overdueAlert(
   // The end of an obstacle, such as the return of the node, begins a new wait.
   const ends = [`container ${container}`, 'sight'].flatMap((key) => {
     const need = getOwn(state.needs, key);
-    return sentOf(need) === undefined || alerts.some((each) => each.key === key)
-      ? []
-      : (need?.dormantAt ?? (need?.dormant === true ? 0 : now));
+    if (sentOf(need) === undefined || alerts.some((each) => each.key === key)) return [];
+    return need?.dormantAt ?? (need?.dormant === true ? [] : now);
   });
-  const waitsSince = Math.max(graceEndedAt, state.containers[container]?.ackedAt ?? 0, ...ends);
-  if (now < Math.max(waitsSince + HOLD_MS, getOwn(promised, container) ?? 0)) return [];
+  const waits = [graceEndedAt, state.containers[container]?.ackedAt ?? [], ends].flat();
+  const deadlines = [waits.map((since) => since + HOLD_MS), getOwn(promised, container) ?? []].flat();
+  if (deadlines.some((until) => now < until)) return [];
   const isAtWork =
     (kind !== 'wait' && kind !== 'blocked') ||
     isQueued(decision) ||
@@ -180,7 +183,9 @@ function isBehindSchedule(op: Operation, downSince: number, now: number): boolea
 /** The reboot of a node can take the quorum away, and so make the checks of its guests inconclusive. */
 function graceEnd(guest: ProtectedGuest, cluster: string, failedAt: number, { nodeStops }: State): number {
   const reboots = Object.entries(nodeStops).flatMap(([place, { seenAt, backAt }]) =>
-    place.startsWith(`${cluster}/`) && (backAt ?? Infinity) >= failedAt ? [seenAt + guest.rebootGraceMs] : [],
+    place.startsWith(`${cluster}/`) && (backAt == null || backAt >= failedAt)
+      ? [seenAt + guest.rebootGraceMs]
+      : [],
   );
   return Math.max(failedAt + guest.serviceGraceMs, ...reboots);
 }

@@ -47,8 +47,9 @@ export function stoppedServiceAlerts({ state, observation }: RunResult): Alert[]
   )?.name;
   return nodes.flatMap(({ name, online }) => {
     const key = `service ${name}` as const;
-    const polledAt = lastPollOn(state, name) ?? Infinity;
-    if (observation.at - polledAt < LATE_MS || (!online && state.needs[key]?.toldAt == null)) return [];
+    const polledAt = lastPollOn(state, name);
+    if (polledAt == null || observation.at - polledAt < LATE_MS) return [];
+    if (!online && state.needs[key]?.toldAt == null) return [];
     return {
       key,
       container: null,

@@ -226,7 +226,7 @@ function isKnownOutage({ clusters, containers }: RunResult['state'], cluster = '
   return (
     since !== undefined &&
     Object.values(containers).some(({ current, down, lastFailoverAt }) =>
-      current?.cluster === cluster ? down : (lastFailoverAt ?? 0) > since,
+      current?.cluster === cluster ? down : lastFailoverAt !== null && lastFailoverAt > since,
     )
   );
 }

@@ -138,7 +138,8 @@ function nodeAlert(input: Input, { name: node, online, isIsolated, uptimeSeconds
   if (online && isArmed !== true && needsFasterPolls !== true) {
     const key = `unarmed ${place}` as const;
     // `status` would advise a repair at once.
-    if ((uptimeSeconds ?? Infinity) * 1000 < ARMING_MS && !Object.hasOwn(input.state.needs, key)) return null;
+    const isArming = uptimeSeconds !== null && uptimeSeconds * 1000 < ARMING_MS;
+    if (isArming && !Object.hasOwn(input.state.needs, key)) return null;
     return { ...common, key, text: detail, next: armingAdvice(view, node), delayMs: UNARMED_MS };
   }
   const reset = { ...common, key: `reset ${place}`, joins: 'move' } as const;
