@@ -21,6 +21,7 @@ import type { Progress } from './facts/progress.ts';
 import { isProgram, type Incidents } from './incidents/incident.ts';
 import { promisedTimes, recordMessage } from './incidents/news.ts';
 import type { Findings } from './incidents/standing.ts';
+import { withDownGuests } from './ledger/resolved.ts';
 import { awaitsOthers, isEventOpen } from './queue/bundling.ts';
 import type { OutboxStore } from './queue/outbox.ts';
 import type { OutboxEntry } from './queue/queue.ts';
@@ -101,7 +102,8 @@ export function createNotifier({
 
   function asOfNow(queued: readonly Notice[]): readonly Notice[] {
     const present = readProgress();
-    return present === undefined ? queued : atDelivery(queued, present).map(sanitize);
+    if (present === undefined) return queued;
+    return atDelivery(queued, present).map((notice) => sanitize(withDownGuests(notice, present.state)));
   }
 
   function failedEntries(): OutboxEntry[] {

@@ -3,9 +3,10 @@
 import { isAboutMissingNode } from '../../../decide/nodes/recheck-after-return.ts';
 import { conditionOf, kindOf, type Condition, type ConditionKind } from '../../../model/conditions.ts';
 import { sentOf, type Need } from '../../../model/state/need.ts';
+import type { State } from '../../../model/state/state.ts';
 import { listed } from '../../../util/text.ts';
 import { riskOf, type KnownAbout } from '../facts/catalogue.ts';
-import { failbackAdvice, worded, type AlertContent, type Notice } from '../facts/notices.ts';
+import { failbackAdvice, needKeyOf, worded, type AlertContent, type Notice } from '../facts/notices.ts';
 
 export interface Present {
   /** The healthy guests, and the online nodes as `cluster/node`. */
@@ -64,10 +65,22 @@ export function resolutionOf(
     ...rest,
     ...worded(container, { kind, name, state, ...about }),
     container,
-    text: [isInTitle ? '' : text, down.length === 0 ? '' : `not healthy: ${listed(down)}`]
-      .filter(Boolean)
-      .join('; '),
+    text: isInTitle ? '' : text,
   };
+}
+
+/**
+ * Adds to the end of an alert the guests that are down at its delivery. Each of them gets an all-clear, unlike one that has
+ * only failed a few checks.
+ */
+export function withDownGuests(notice: Notice, { containers }: State): Notice {
+  const { container, claims } = notice;
+  const names = Object.entries(containers).flatMap(([name, { down, verdict }]) =>
+    down && verdict?.kind === 'unhealthy' ? name : [],
+  );
+  const isEnd = needKeyOf(notice) !== undefined && claims?.[0]?.state === 'resolved';
+  if (!isEnd || names.length === 0 || containers[container ?? '']?.verdict?.kind === 'healthy') return notice;
+  return { ...notice, text: [notice.text, `not healthy: ${listed(names)}`].filter(Boolean).join('; ') };
 }
 
 function endingOf({ kind, name, key }: Condition, need: Need, present: Present): Ending | null {

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { emptyGuestState, emptyState } from '../../../../lib/model/state/empty-state.ts';
 import type { State } from '../../../../lib/model/state/state.ts';
 import { noticeOf } from '../../../../lib/tell/notify/events/event-notices.ts';
 import type { Notice } from '../../../../lib/tell/notify/facts/notices.ts';
 import { reconcileAlerts } from '../../../../lib/tell/notify/ledger/reconcile-alerts.ts';
-import { resolutionOf } from '../../../../lib/tell/notify/ledger/resolved.ts';
+import { resolutionOf, withDownGuests } from '../../../../lib/tell/notify/ledger/resolved.ts';
 import { composeMessage } from '../../../../lib/tell/notify/wording/compose.ts';
 import { NOW } from './about.ts';
 
@@ -152,4 +153,27 @@ test('a warning that ends without a repair gets no all-clear', () => {
     const { notices } = reconcileAlerts(known, [{ key, container: 'web', text: '' }], present);
     assert.equal(notices.at(-1)?.follows, 'needs-person');
   }
+});
+
+test('the end of an alert calls unhealthy only the guests that are down at its delivery', () => {
+  const known = { 'boot-hold pve1': { since: 0, toldAt: 0, container: null, title: 'held', text: '' } };
+  const guests = [
+    ['booting', false, 'unhealthy'],
+    ['unseen', true, 'inconclusive'],
+    ['recovered', true, 'healthy'],
+    ['web', true, 'unhealthy'],
+  ] as const;
+  const present = {
+    now: NOW,
+    repeatMs: null,
+    unsettled: new Set<string>(),
+    down: guests.map(([name]) => name),
+  };
+  const [end = assert.fail()] = reconcileAlerts(known, [], present).notices;
+  const state = emptyState();
+  const texts = guests.map(([name, down, kind]) => {
+    state.containers[name] = { ...emptyGuestState(), down, verdict: { kind, reason: '' } };
+    return withDownGuests(end, state).text;
+  });
+  assert.deepEqual([end.title, texts], ['the boot hold of pve1 has ended', ['', '', '', 'not healthy: web']]);
 });
