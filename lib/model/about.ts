@@ -40,6 +40,8 @@ const About = z.object({
   dueAt: z.number().optional(),
   /** Beside guests that have arrived: those that are still on their way. `dueAt` is then about the last of these. */
   pending: z.array(z.string()).optional(),
+  /** For the return of a node: when it was last reported as absent. */
+  absentAt: z.number().optional(),
   /** For a reminder: when the condition began. */
   since: z.number().optional(),
   /** Absent: the condition is present, or this is an event. `ended`: like `resolved`, but other trouble remains. */

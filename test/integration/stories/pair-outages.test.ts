@@ -140,3 +140,24 @@ story(
     assert.ok(received().some(({ text }) => text.startsWith('→ Free space on local-lvm on pve2')));
   },
 );
+
+for (const [minutes, alarms] of [
+  [1, 0],
+  [9, 1],
+] as const)
+  story(
+    `an outage that ends ${minutes} min after the node's return has one all-clear`,
+    PAIR,
+    async (play) => {
+      await play.home.step('kill pve1');
+      await play.minutes(8);
+      const received = play.listen();
+      await play.home.step('revive pve1');
+      play.breakService('pve1');
+      await play.minutes(minutes);
+      play.fixService();
+      await play.minutes(8);
+      const count = (pattern: RegExp): number => received().filter(({ title }) => pattern.test(title)).length;
+      assert.deepEqual([Math.min(count(/^web is down/), 1), count(/web is up/)], [alarms, 1]);
+    },
+  );

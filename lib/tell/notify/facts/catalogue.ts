@@ -288,11 +288,7 @@ const EVENTS = {
   up: { title: (facts) => `${are(facts)} up`, effect: (_, now, each) => downtimeLines(each, now) },
   fixed: { title: ({ guests }) => `the problem with ${guests} is gone` },
   'without-node': { title: ({ name }) => `the cluster works again, without ${name}` },
-  'node-back': {
-    title: ({ name }) => `${name} is back online`,
-    effect: ({ guests, name }, _, each) =>
-      guests === '' ? '' : [failbackCost(each), ...oldCopyLines(each, name)],
-  },
+  'node-back': { title: ({ name }) => `${name} is back online`, effect: oldCopies },
   'failover-started': { title: (facts) => `${are(facts)} being failed over`, todo: NOTHING, effect: cause },
   'up-again': {
     title: (facts) => `${are(facts)} up again${facts.to === undefined ? '' : `, on ${facts.to}`}`,
@@ -330,6 +326,7 @@ const EVENTS = {
   },
   'old-copy-kept': {
     title: ({ guests, n }) => `the old ${n('copy', 'copies')} of ${guests} ${n('stays', 'stay')} stopped`,
+    effect: oldCopies,
   },
   'old-copies': { title: ({ guests }) => `old copies of ${guests} still take up space` },
   'old-archives': {
@@ -362,6 +359,10 @@ export function isKnown(about: About): about is KnownAbout {
 /** A quick failover may be the first message about its outage. */
 function cause({ name }: Facts): string {
   return name === '' ? '' : `Cause: ${name} went down.`;
+}
+
+function oldCopies({ guests, name }: Facts, _: number, each: readonly About[]): string[] {
+  return guests === '' || name === '' ? [] : [failbackCost(each), ...oldCopyLines(each, name)];
 }
 
 function arrival(facts: Facts, now: number, each: readonly About[]): string[] {

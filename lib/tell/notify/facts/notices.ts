@@ -116,6 +116,11 @@ export function asOf(notice: Notice, at: number): Notice {
   return { ...notice, at, key: condition === undefined ? notice.key : `${condition} ${at}` };
 }
 
+/** Some notices name a node with its cluster. */
+export function nodeIn(about: About | undefined): string {
+  return about?.name?.split('/').at(-1) ?? '';
+}
+
 export function failbackAdvice(guest: string): string {
   return `when some downtime suits you, run \`proxwarden failback ${guest}\` to move back`;
 }

@@ -56,7 +56,7 @@ export function withNodeReturns(
           'needs-person',
           'info',
           null,
-          { kind: 'node-back', name: place, wasUrgent: true },
+          { kind: 'node-back', name: place, absentAt: Number(since), wasUrgent: true },
           '',
         ),
         claims: [{ condition: 'node-down', subject: place, state: 'resolved' }],

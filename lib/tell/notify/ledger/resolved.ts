@@ -106,9 +106,9 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     jobs: () => (hasMoved ? { follows: 'failover' } : {}),
     off: () => {
       const advice = present.hasGuestsAway?.(name) === true ? { next: failbackAdvice(`--node ${name}`) } : {};
-      return isUp ? { ...nodeIsBack(name), ...advice } : {};
+      return isUp ? { ...nodeIsBack(name, need), ...advice } : {};
     },
-    reset: () => (isUp ? nodeIsBack(name) : null),
+    reset: () => (isUp ? nodeIsBack(name, need) : null),
     // The alert also ends when the node fails, or all watchdogs are disarmed.
     unarmed: () => (isUp && !hasOpen(present, 'disarmed') ? {} : null),
     'no-spare-vote': () => (present.returnedNode === undefined ? {} : { joins: 'return' }),
@@ -117,7 +117,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     split: () => ({ next: 'check the changes that were made during the split' }),
     ahead: () => {
       if (isAboutMissingNode(key) && need.parts === undefined && present.returnedNode !== undefined)
-        return nodeIsBack(present.returnedNode);
+        return nodeIsBack(present.returnedNode, need);
       // Obstacles share a title, and differ in the reason before their step. A finding's title is its reason.
       const reason = need.next === undefined || need.text === '' ? need.title : need.text;
       const all = need.about?.guests;
@@ -143,8 +143,11 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
   return ending === undefined ? {} : ending();
 }
 
-function nodeIsBack(place: string): Ending {
-  return { about: { kind: 'node-back', name: place, state: undefined }, joins: 'return' };
+function nodeIsBack(name: string, need: Need): Ending {
+  return {
+    about: { kind: 'node-back', name, absentAt: sentOf(need)?.at, state: undefined },
+    joins: 'return',
+  };
 }
 
 /** An alarm about guests that could not start without quorum ends with their names. */
@@ -171,11 +174,12 @@ function monitoringResumed(need: Need, present: Present): Ending {
   // The last of two nodes has regained quorum for a failover, and the other one is still down.
   if ((offlineNodes.length > 0 || !hasNodeReturned) && [...movedAt.values()].some((at) => at > sentAt))
     return { ...monitoring, follows: 'failover' };
-  const place = parts.find((part) => part.includes('/') && up.has(part));
-  if (place !== undefined) return nodeIsBack(place);
   const { kind, name } = need.about ?? {};
-  const quorum =
-    kind === 'no-quorum' && [...up].some((one) => one.endsWith(`/${name}`)) ? ({ kind, name } as const) : {};
+  const named = [...up].find((one) => one.endsWith(`/${name}`));
+  const place =
+    parts.find((part) => part.includes('/') && up.has(part)) ?? (kind === 'unreachable' ? named : undefined);
+  if (place !== undefined) return nodeIsBack(place, need);
+  const quorum = kind === 'no-quorum' && named !== undefined ? ({ kind, name } as const) : {};
   const lackedQuorum = kind === 'no-quorum' || parts.some((part) => part.includes('/'));
   if (offlineNodes.length > 0)
     return lackedQuorum

@@ -14,9 +14,11 @@ import {
   hasEnded,
   Incident,
   isHealthy,
+  isProgram,
   readsIncidents,
 } from '../incidents/incident.ts';
 import { compare, newsOf } from '../incidents/news.ts';
+import { afterReturn, isReportedByPeer, returnedNode } from './covered.ts';
 import { SentTitles } from './rationing.ts';
 
 /** The queue limit per target. Beyond it the oldest messages are dropped, the least urgent first. */
@@ -58,6 +60,8 @@ export const Outbox = z.object({
   incidents: z.record(z.string(), Incident).default({}),
   /** Keys of the notices that were added, newest last. */
   known: z.array(z.string()),
+  /** By node: when its return was last queued. */
+  returns: z.record(z.string(), z.number()).optional(),
   sent: SentTitles.optional(),
 });
 export type Outbox = z.infer<typeof Outbox>;
@@ -77,7 +81,9 @@ export function addNotices(
     if (isKnown) continue;
     const role = progress === undefined ? 'own' : applyNotice(outbox.incidents, notice, progress.state);
     for (const target of isRepeat ? [] : targets.filter(({ topics }) => wants(topics, notice))) {
-      const entry = entryFor(target, notice);
+      const news = progress === undefined ? notice : newsFor(outbox, target, notice, progress);
+      if (news === null) continue;
+      const entry = entryFor(target, news);
       const alert = takeHeldAlert(outbox, entry);
       // A warning that has ended before anybody heard of it needs no all-clear.
       if (alert?.isDispensable === true && notice.urgency === 'info' && role !== 'end') continue;
@@ -90,10 +96,23 @@ export function addNotices(
         outbox.waiting.push(entry);
       else if (role === 'aside') outbox.held.push(entry);
     }
+    const node = returnedNode(notice);
+    if (node !== undefined) outbox.returns = { ...outbox.returns, [node]: notice.at };
   }
   outbox.known.splice(0, Math.max(0, outbox.known.length - MAX_KEYS));
   for (const { name } of targets)
     for (const list of ['waiting', 'held'] as const) outbox[list] = withoutTooMany(outbox[list], name);
+}
+
+/** A program gets every event. The notices of one return share a message as long as that is queued. */
+function newsFor(outbox: Outbox, target: NotifyTarget, notice: Notice, { state }: Progress): Notice | null {
+  if (isProgram(target)) return notice;
+  if (isReportedByPeer(notice, state)) return null;
+  const node = returnedNode(notice);
+  const sentAt = getOwn(outbox.returns ?? {}, node ?? '');
+  const isWaiting = (each: OutboxEntry): boolean =>
+    each.target === target.name && returnedNode(each.notice) === node;
+  return sentAt === undefined || outbox.waiting.some(isWaiting) ? notice : afterReturn(notice, sentAt, state);
 }
 
 /** Removes the held notice about the same condition. */

@@ -15,7 +15,7 @@ import {
   titleOf,
 } from '../facts/catalogue.ts';
 import { commandsIn } from '../facts/items.ts';
-import type { Notice } from '../facts/notices.ts';
+import { nodeIn, type Notice } from '../facts/notices.ts';
 
 const STEP_MAX = 200;
 const RECOVERIES = new Set<string | undefined>(['up', 'up-again', 'failed-back', 'node-back']);
@@ -125,11 +125,6 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
       return false;
     return container === null ? !returned.has(sectionKey(notice)) : !up.has(container);
   });
-}
-
-/** Some notices name a node with its cluster. */
-function nodeIn(about: About | undefined): string {
-  return about?.name?.split('/').at(-1) ?? '';
 }
 
 /** Whether it is no news beside the return of its node. */

@@ -1,0 +1,25 @@
+/** Decides which notices tell a person nothing new, because another message reports the same. Pure. */
+
+import type { State } from '../../../model/state/state.ts';
+import { TOLD } from '../../../model/state/told.ts';
+import { getOwn } from '../../../util/lists.ts';
+import { nodeIn, worded, type Notice } from '../facts/notices.ts';
+
+export function isReportedByPeer({ about, container }: Notice, { told }: State): boolean {
+  return about?.kind === 'up' && Object.hasOwn(told, `${TOLD.handover}${container}`);
+}
+
+/** The node whose return the notice reports. */
+export function returnedNode({ about }: Notice): string | undefined {
+  return about?.kind === 'node-back' ? nodeIn(about) : undefined;
+}
+
+/** What remains of the notice of a node's return, given that another one was sent at `sentAt`. */
+export function afterReturn(notice: Notice, sentAt: number, { containers }: State): Notice | null {
+  const { about, container, next, at } = notice;
+  const absentAt = about?.absentAt ?? getOwn(containers, container ?? '')?.lastFailoverAt;
+  if (absentAt == null || sentAt < absentAt || sentAt > at) return notice;
+  return container === null || (about?.copy ?? next) === undefined
+    ? null
+    : { ...notice, ...worded(container, { ...about, kind: 'old-copy-kept', guests: undefined }) };
+}
