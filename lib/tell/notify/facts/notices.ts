@@ -51,8 +51,6 @@ export const Notice = z.object({
   isDispensable: z.literal(true).optional(),
   /** What the operator is asked to decide: a failover from this node (`cluster/node`). */
   action: z.object({ kind: z.literal('failover'), place: z.string() }).optional(),
-  /** Sent to every target, whatever its topics. */
-  toAll: z.literal(true).optional(),
   /** A notice of this topic reports the same event, so its subscribers get no separate message (bundling.ts). */
   follows: z.enum(['down', 'failover', 'needs-person']).optional(),
   /** The key of a notice that reports the same. If that one was queued, this one follows it. */

@@ -235,8 +235,8 @@ function releasedAsides(
   });
 }
 
-function wants(topics: NotifyTarget['topics'], { topic, unless, toAll }: Notice): boolean {
-  if (topic === 'test' || toAll === true) return true;
+function wants(topics: NotifyTarget['topics'], { topic, unless, about }: Notice): boolean {
+  if (topic === 'test' || about?.kind === 'request') return true;
   return topics.includes(topic) && (unless === undefined || !topics.includes(unless));
 }
 
