@@ -158,6 +158,6 @@ function reconciledNotice(
     ...advice,
     joins: 'return',
     // Several hosts may find the old copy in the same second.
-    ...(wasAway ? { outage: `${container} ${label} ${epoch} returned` } : {}),
+    ...(wasAway ? { key: `${container} ${label} ${epoch} returned` } : {}),
   };
 }

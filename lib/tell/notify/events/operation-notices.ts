@@ -43,24 +43,15 @@ export function noticesOfOperation(op: Operation): Notice[] {
 
 type Ended = Omit<Extract<Event, { kind: 'operation-ended' }>, 'kind'>;
 
-/** The `outage` key for `what`, shared by all attempts; empty if there is no outage. */
-function ofOutage(
-  { container, since }: Pick<Ended, 'container' | 'since'>,
-  what: string,
-): Pick<Notice, 'outage'> {
-  return since == null ? {} : { outage: `${container} ${since} ${what}` };
-}
-
 export function startedNotice(
   event: Pick<Ended, 'operation' | 'container' | 'since' | 'text'>,
   at: number,
 ): Notice {
-  const about = { kind: 'failover-started' } as const;
+  const about = { kind: 'failover-started', downSince: event.since ?? undefined } as const;
   return {
     ...createNotice(at, 'failover', 'warning', event.container, about, event.text),
     key: `${event.operation} started`,
     claims: [{ condition: 'failover-started', subject: event.container, state: 'event' }],
-    ...ofOutage(event, 'started'),
     ...(event.since == null ? {} : { follows: 'down' }),
   };
 }
@@ -103,7 +94,6 @@ export function endedNotice(event: Ended, at: number): Notice | null {
     ...(status === 'done' ? bundlingOfSuccess(event) : {}),
     // The guest was checked before the backup of its copy, during which its node may have failed.
     ...(status === 'done' && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
-    ...(status === 'cancelled' ? ofOutage(event, `called off: ${text}`) : {}),
     // The usual reason is that the guest's node has returned, and then the guest is about to be up.
     ...(status === 'cancelled' &&
     of === 'failover' &&
@@ -143,6 +133,7 @@ function aboutEnd(event: Ended): KnownAbout {
       kind: hasFailed && of !== 'failover' ? 'no-help' : 'cancelled',
       ...(hasFailed && of === 'failover' ? { obstacle: 'failure' } : {}),
       name,
+      downSince: event.since ?? undefined,
       recovery: ending?.isAutomatic === true && event.next === undefined ? 'wait' : undefined,
     };
   if (status !== 'done') return { kind: 'failed', name };

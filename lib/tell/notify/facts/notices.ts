@@ -15,8 +15,6 @@ import { claimsOf } from './items.ts';
 export const Notice = z.object({
   /** Deduplication key: each fact is reported once. */
   key: z.string(),
-  /** Identical for all attempts during one outage, so that only the first is reported. */
-  outage: z.string().optional(),
   at: z.number(),
   /** When the reported state was last seen, if that was before `at`. */
   seenAt: z.number().optional(),
@@ -80,10 +78,13 @@ export function splitOffStep({ text, next }: Pick<Notice, 'text' | 'next'>): { t
   };
 }
 
-/** The key in `needs` of an alert or its all-clear. Their own keys are `KEY [over] TIME`; 0.11.0 has queued some with `newer`. */
+/**
+ * The key in `needs` of an alert or its all-clear. Their own keys are `KEY TIME` and `KEY over SINCE`; 0.11.0 has queued some
+ * with `newer`.
+ */
 export function needKeyOf({ topic, key, at }: Notice): string | undefined {
-  const [, condition, time] = /^(.+?)(?: over)? ([\d.]+)(?: newer)?$/.exec(key) ?? [];
-  return topic === 'needs-person' && Number(time) === at ? condition : undefined;
+  const [, condition, over, time] = /^(.+?)( over)? ([\d.]+)(?: newer)?$/.exec(key) ?? [];
+  return topic === 'needs-person' && (over !== undefined || Number(time) === at) ? condition : undefined;
 }
 
 /** An alert with the current content of its condition. */

@@ -91,7 +91,7 @@ export function reconcileAlerts(
     if (resolution === null) continue;
     const claims = claimsOf({ key }, 'resolved');
     const about = resolution.about && { ...resolution.about, wasUrgent: entry.wasUrgent };
-    notices.push(alertNotice(`${key} over ${now}`, now, 'info', { ...resolution, about, claims }));
+    notices.push(alertNotice(`${key} over ${entry.since}`, now, 'info', { ...resolution, about, claims }));
   }
   return { ledger, notices, asking };
 }

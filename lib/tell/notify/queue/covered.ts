@@ -5,6 +5,12 @@ import { TOLD } from '../../../model/state/told.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { nodeIn, worded, type Notice } from '../facts/notices.ts';
 
+/** Equal for the starts of an outage's failovers, and for its attempts that were cancelled alike. */
+export function attemptOf({ key, topic, container, about, text }: Notice): string {
+  if (topic === 'up' || about?.downSince === undefined) return key;
+  return `${container} ${about.downSince} ${about.kind === 'failover-started' ? 'started' : `called off: ${text}`}`;
+}
+
 export function isReportedByPeer({ about, container }: Notice, { told }: State): boolean {
   return about?.kind === 'up' && Object.hasOwn(told, `${TOLD.handover}${container}`);
 }

@@ -18,7 +18,7 @@ import {
   readsIncidents,
 } from '../incidents/incident.ts';
 import { compare, newsOf } from '../incidents/news.ts';
-import { afterReturn, isReportedByPeer, returnedNode } from './covered.ts';
+import { afterReturn, attemptOf, isReportedByPeer, returnedNode } from './covered.ts';
 import { SentTitles } from './rationing.ts';
 
 /** The queue limit per target. Beyond it the oldest messages are dropped, the least urgent first. */
@@ -74,10 +74,10 @@ export function addNotices(
   progress: Progress | undefined,
 ): void {
   for (const given of notices) {
-    const { key, outage = key, repeats = '' } = given;
+    const [{ key, repeats = '' }, attempt] = [given, attemptOf(given)];
     const notice: Notice = outbox.known.includes(repeats) ? { ...given, follows: 'failover' } : given;
-    const [isKnown, isRepeat] = [outbox.known.includes(key), outbox.known.includes(outage)];
-    outbox.known.push(...[...new Set([key, outage])].filter((id) => !outbox.known.includes(id)));
+    const [isKnown, isRepeat] = [outbox.known.includes(key), outbox.known.includes(attempt)];
+    outbox.known.push(...[...new Set([key, attempt])].filter((id) => !outbox.known.includes(id)));
     if (isKnown) continue;
     const role = progress === undefined ? 'own' : applyNotice(outbox.incidents, notice, progress.state);
     for (const target of isRepeat ? [] : targets.filter(({ topics }) => wants(topics, notice))) {

@@ -32,9 +32,10 @@ test('omits the recovery for targets that are notified of the failover result', 
 test('repeated attempts within one outage are reported once', async (t) => {
   const { notifier, told } = bench(t);
   const one = notifier();
+  const cancelled = (downSince: number) => ({ kind: 'cancelled', name: 'failover', downSince }) as const;
   for (const operation of ['op-1', 'op-2'])
-    one.add([about('web: failover called off', { key: operation, outage: 'web since noon' })]);
-  one.add([about('web: failover called off', { key: 'op-3', outage: 'web since one' })]);
+    one.add([about('web: failover called off', { key: operation, about: cancelled(NOW) })]);
+  one.add([about('web: failover called off', { key: 'op-3', about: cancelled(NOW + 1) })]);
   await one.flush();
   one.add([about('web: failover called off', { key: 'op-3' })]);
   await one.flush();
