@@ -113,7 +113,13 @@ function reconcileOpenAlert(
     beganAt = now,
     ...alert
   } = given;
-  const { replacesDown, action, follows, joins, ...stored } = { ...alert, ...wordedAlert(given) };
+  const {
+    replacesDown: _replacesDown,
+    action,
+    follows,
+    joins,
+    ...stored
+  } = { ...alert, ...wordedAlert(given) };
   const { parts, isUnknown, fingerprint: _, isAboutCopies: _copies, ...content } = stored;
   const isAnother = isAnotherCondition(earlier, content);
   const before = isAnother ? undefined : earlier;
@@ -139,7 +145,6 @@ function reconcileOpenAlert(
   if (!due && !asks) return { entry, notice: null, isNews: false };
   const notice = alertNotice(`${key} ${now}`, now, isHarmless ? 'warning' : 'urgent', {
     ...content,
-    ...(replacesDown === undefined ? {} : { replacesDown }),
     ...(action === undefined ? {} : { action }),
     ...(isReminder ? reminderOf(content, Math.min(since, beganAt), now) : { follows, joins }),
     // The outages of a guest that fails repeatedly have no messages of their own.

@@ -20,6 +20,15 @@ import { nodeIn, type Notice } from '../facts/notices.ts';
 const STEP_MAX = 200;
 const RECOVERIES = new Set<string | undefined>(['up', 'up-again', 'failed-back', 'node-back']);
 const SETBACKS = new Set<string | undefined>(['cancelled', 'no-help', 'failed', 'request']);
+/** An alert of these kinds says why its guest is down, so its message needs no other notice of that. */
+const CAUSES = new Set<string | undefined>([
+  'node-down',
+  'node-shut-down',
+  'sick-node',
+  'awaits-confirmation',
+  'unproven',
+  'denied',
+]);
 const RANK = { info: 0, warning: 1, urgent: 2 } as const;
 
 /** The notices about one event, such as the failure of a node with several guests. */
@@ -99,7 +108,9 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
     new Set(notices.filter(matches).map(({ container }) => container));
   const up = guestsOf(({ topic }) => topic === 'up');
   const hasNews = notices.some(({ topic, follows }) => topic === 'failover' || follows === undefined);
-  const reported = guestsOf(({ replacesDown }) => replacesDown === true);
+  const reported = guestsOf(
+    ({ topic, about }) => topic !== 'down' && CAUSES.has(about?.kind) && about?.state === undefined,
+  );
   const recovering = guestsOf(({ about }) => about?.kind === 'down' && about.recovery === 'failover');
   for (const { about, container } of notices)
     if (about?.kind === 'failover-started' && container === null)

@@ -42,7 +42,6 @@ test('guests that count as down in different polls share a message, unless that 
     about: { kind: 'node-down', name: 'home/pve1' },
     topic: 'needs-person',
     joins: 'outage',
-    replacesDown: true,
     action: { kind: 'failover', place: 'home/pve1' },
   });
   assert.deepEqual(
