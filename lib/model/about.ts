@@ -42,6 +42,8 @@ const About = z.object({
   pending: z.array(z.string()).optional(),
   /** For the return of a node: when it was last reported as absent. */
   absentAt: z.number().optional(),
+  /** For an all-clear: what has taken the place of its alert. */
+  endedBy: z.enum(['failover', 'warning']).optional(),
   /** For a reminder: when the condition began. */
   since: z.number().optional(),
   /** Absent: the condition is present, or this is an event. `ended`: like `resolved`, but other trouble remains. */

@@ -20,7 +20,6 @@ export function noticeOf(event: Event, at: number): Notice | null {
           ...createNotice(at, 'down', 'urgent', container, { kind, ...withoutChecks(event) }, reason),
           claims: [{ condition: 'guest-down', subject: container, state: 'present' }],
           joins: 'outage',
-          ...(event.isAnnounced === true ? { unless: 'failover' } : {}),
         };
       const downSince = since === null ? undefined : since - (uncountedMs ?? 0);
       const from = downSince === undefined ? '' : ` (from ${formatMoment(downSince, at)})`;
@@ -34,11 +33,18 @@ export function noticeOf(event: Event, at: number): Notice | null {
               isUpTo: uncountedMs !== undefined,
               omitted: [text],
             };
+      const endedBy = failedOver === true ? 'failover' : undefined;
       return {
-        ...createNotice(at, 'up', 'info', container, { kind: 'up', state: 'resolved', ...downtime }, text),
+        ...createNotice(
+          at,
+          'up',
+          'info',
+          container,
+          { kind: 'up', state: 'resolved', endedBy, ...downtime },
+          text,
+        ),
         claims: [{ condition: 'guest-down', subject: container, state: 'resolved' }],
         joins: 'recovery',
-        ...(failedOver === true ? { unless: 'failover' } : {}),
       };
     }
     case 'operation-started':

@@ -41,8 +41,6 @@ export const Notice = z.object({
   isAnswer: z.literal(true).optional(),
   /** What the notice states, for `items`. Default: an event of its topic. */
   claims: z.array(Claim).optional(),
-  /** Not sent to targets that get failover messages, which contain this already. */
-  unless: z.literal('failover').optional(),
   /** This notice reports the guest's outage, so the same message needs no `down` notice for it. */
   replacesDown: z.literal(true).optional(),
   /** The first warning about a condition. If that ends before the delivery, it has cost nothing and is no news. */

@@ -235,9 +235,13 @@ function releasedAsides(
   });
 }
 
-function wants(topics: NotifyTarget['topics'], { topic, unless, about }: Notice): boolean {
+function wants(topics: NotifyTarget['topics'], { topic, about }: Notice): boolean {
   if (topic === 'test' || about?.kind === 'request') return true;
-  return topics.includes(topic) && (unless === undefined || !topics.includes(unless));
+  // The result of a failover says that its guest is up.
+  return (
+    topics.includes(topic) &&
+    !(topic === 'up' && about?.endedBy === 'failover' && topics.includes('failover'))
+  );
 }
 
 function withoutTooMany(waiting: readonly OutboxEntry[], target: string): OutboxEntry[] {

@@ -24,7 +24,7 @@ const LOG = hook('log', ['down', 'up']);
 test('omits the recovery for targets that are notified of the failover result', async (t) => {
   const { notifier, told } = bench(t);
   const one = notifier([hook('all', ['up', 'failover']), hook('some', ['up'])]);
-  one.add([about('web is up again', { topic: 'up', unless: 'failover' })]);
+  one.add([about('web is up again', { topic: 'up', about: { kind: 'up', endedBy: 'failover' } })]);
   await one.flush();
   assert.deepEqual(told, ['some: web is up again']);
 });
