@@ -187,15 +187,11 @@ function resultText(result: Result): Pick<Notice, 'text' | 'next'> {
   return steps.length === 0 ? { text } : { text, next: steps.join('; ') };
 }
 
-function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows' | 'repeats'> {
+function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows'> {
   const { warnings, warningSteps = [], upForMs = 0, wasDown = true } = event[INTERNAL] ?? {};
   if (event.of === 'failover') {
     const asks = warningSteps.length > 0 || event.next !== undefined;
-    return {
-      joins: (warnings?.length !== 0 || asks) && upForMs >= UP_DELAY_MS ? 'backups' : 'move',
-      // A warning that asks for nothing is no reason for a second all-clear.
-      ...(asks || warnings === undefined ? {} : { repeats: `${event.operation} answers` }),
-    };
+    return { joins: (warnings?.length !== 0 || asks) && upForMs >= UP_DELAY_MS ? 'backups' : 'move' };
   }
   // The start after a boot ends no outage.
   return event.of === 'start' && !wasDown ? { follows: 'down' } : { joins: 'recovery' };

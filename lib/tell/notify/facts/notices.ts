@@ -49,8 +49,6 @@ export const Notice = z.object({
   action: z.object({ kind: z.literal('failover'), place: z.string() }).optional(),
   /** A notice of this topic reports the same event, so its subscribers get no separate message (bundling.ts). */
   follows: z.enum(['down', 'failover', 'needs-person']).optional(),
-  /** The key of a notice that reports the same. If that one was queued, this one follows it. */
-  repeats: z.string().optional(),
   /** The event whose other notices this one waits for. */
   joins: z.enum(['outage', 'move', 'backups', 'recovery', 'return']).optional(),
 });

@@ -11,6 +11,12 @@ export function attemptOf({ key, topic, container, about, text }: Notice): strin
   return `${container} ${about.downSince} ${about.kind === 'failover-started' ? 'started' : `called off: ${text}`}`;
 }
 
+/** A failover that ends long after its guest was reported up needs a second all-clear only for a step. */
+export function repeatsArrival({ key, about, next }: Notice, known: readonly string[]): boolean {
+  const isResult = about?.to !== undefined && key.endsWith(' ended') && next === undefined;
+  return isResult && known.includes(key.replace(/ended$/, 'answers'));
+}
+
 export function isReportedByPeer({ about, container }: Notice, { told }: State): boolean {
   return about?.kind === 'up' && Object.hasOwn(told, `${TOLD.handover}${container}`);
 }

@@ -18,7 +18,7 @@ import {
   readsIncidents,
 } from '../incidents/incident.ts';
 import { compare, newsOf } from '../incidents/news.ts';
-import { afterReturn, attemptOf, isReportedByPeer, returnedNode } from './covered.ts';
+import { afterReturn, attemptOf, isReportedByPeer, repeatsArrival, returnedNode } from './covered.ts';
 import { SentTitles } from './rationing.ts';
 
 /** The queue limit per target. Beyond it the oldest messages are dropped, the least urgent first. */
@@ -73,9 +73,8 @@ export function addNotices(
   targets: readonly NotifyTarget[],
   progress: Progress | undefined,
 ): void {
-  for (const given of notices) {
-    const [{ key, repeats = '' }, attempt] = [given, attemptOf(given)];
-    const notice: Notice = outbox.known.includes(repeats) ? { ...given, follows: 'failover' } : given;
+  for (const notice of notices) {
+    const [{ key }, attempt] = [notice, attemptOf(notice)];
     const [isKnown, isRepeat] = [outbox.known.includes(key), outbox.known.includes(attempt)];
     outbox.known.push(...[...new Set([key, attempt])].filter((id) => !outbox.known.includes(id)));
     if (isKnown) continue;
@@ -107,7 +106,7 @@ export function addNotices(
 /** A program gets every event. The notices of one return share a message as long as that is queued. */
 function newsFor(outbox: Outbox, target: NotifyTarget, notice: Notice, { state }: Progress): Notice | null {
   if (isProgram(target)) return notice;
-  if (isReportedByPeer(notice, state)) return null;
+  if (isReportedByPeer(notice, state) || repeatsArrival(notice, outbox.known)) return null;
   const node = returnedNode(notice);
   const sentAt = getOwn(outbox.returns ?? {}, node ?? '');
   const isWaiting = (each: OutboxEntry): boolean =>

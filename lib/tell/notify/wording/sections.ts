@@ -119,13 +119,11 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const returnedNodes = new Set(
     notices.flatMap(({ about }) => (about?.kind === 'node-back' ? nodeIn(about) : [])),
   );
-  const repeated = new Set(notices.map(({ repeats }) => repeats));
   const explainsEnd = notices.some(
     ({ about, follows }) => follows === undefined && (about?.state === 'past' || RECOVERIES.has(about?.kind)),
   );
   return notices.filter((notice) => {
-    const { key, topic, urgency, container, about, follows } = notice;
-    if (repeated.has(key)) return false;
+    const { topic, urgency, container, about, follows } = notice;
     if (isPartOfAbsence(about) && returnedNodes.has(nodeIn(about))) return false;
     if (topic === 'down') return !reported.has(container);
     if (about?.kind === 'failover-started') return !recovering.has(container);
