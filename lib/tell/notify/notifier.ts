@@ -2,7 +2,6 @@
 
 import { mainTargets, type NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Runtime } from '../../model/runtime.ts';
-import type { State } from '../../model/state/state.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
@@ -13,8 +12,6 @@ import { waitingFor } from '../../util/waits.ts';
 import { CLUSTER_LOG, logTitle } from './channels/cluster-log.ts';
 import { deliver, type DeliverRuntime } from './channels/deliver.ts';
 import { isMailQueued, isResendDue, MailQueuedError, severityOf } from './channels/proxmox.ts';
-import { unlessFlapping } from './conditions/flapping.ts';
-import { unlessAllClearFollows } from './conditions/pause-alerts.ts';
 import { withHost, type Button, type Message } from './facts/message.ts';
 import type { Notice } from './facts/notices.ts';
 import type { Progress } from './facts/progress.ts';
@@ -25,7 +22,7 @@ import { withDownGuests } from './ledger/resolved.ts';
 import { awaitsOthers, isEventOpen } from './queue/bundling.ts';
 import type { OutboxStore } from './queue/outbox.ts';
 import type { OutboxEntry } from './queue/queue.ts';
-import { unlessChoiceIsOpen, withOpenSteps } from './wording/action-required.ts';
+import { withOpenSteps } from './wording/action-required.ts';
 import { atDelivery } from './wording/at-delivery.ts';
 import { composeMessage, type OpenAlert } from './wording/compose.ts';
 import { withoutEndedWarnings, withoutLogDetails } from './wording/for-people.ts';
@@ -111,13 +108,11 @@ export function createNotifier({
   }
 
   function messageFor(target: NotifyTarget, notices: readonly Notice[], open: readonly OpenAlert[]): Message {
-    // A notice is news to a target that does not get the one that it follows.
-    const own = notices.map((notice) =>
-      notice.follows === undefined || target.topics.includes(notice.follows)
-        ? notice
-        : { ...notice, follows: undefined },
+    const whole = withHost(
+      composeMessage(notices, runtime.clock.now(), open),
+      host ?? ownHost(),
+      runsOnAllNodes,
     );
-    const whole = withHost(composeMessage(own, runtime.clock.now(), open), host ?? ownHost(), runsOnAllNodes);
     const message = isProgram(target) ? whole : { ...whole, text: withoutLogDetails(whole.text) };
     if (target.via.kind === 'proxmox') return { ...message, severity: severityOf(notices) };
     const buttons = tolerate(() => buttonsFor(target, notices)) ?? [];
@@ -229,15 +224,7 @@ export function createNotifier({
 
   function put(notices: readonly Notice[], recipients: () => readonly NotifyTarget[]): void {
     if (targets.length === 0 || notices.length === 0) return;
-    const readState = (): State | undefined => readProgress()?.state;
-    const clean = notices.map((notice) =>
-      sanitize(
-        [unlessFlapping, unlessAllClearFollows, unlessChoiceIsOpen].reduce(
-          (each, rule) => rule(each, readState),
-          notice,
-        ),
-      ),
-    );
+    const clean = notices.map(sanitize);
     try {
       const to = recipients();
       outbox.add(clean, to, to === targets ? readForIncidents : undefined);

@@ -14,16 +14,13 @@ function flappingAlert({ needs }: State, guest: string): Need | undefined {
   return sentOf(need) === undefined ? undefined : need;
 }
 
-/** Keeps a down or an up from the targets that get the alert. Programs still receive each one. */
-export function unlessFlapping(notice: Notice, readState: () => State | undefined): Notice {
-  const { topic, container } = notice;
-  if (container === null || (topic !== 'down' && topic !== 'up')) return notice;
-  const state = readState();
-  const alert = state && flappingAlert(state, container);
-  if (alert === undefined) return notice;
-  // An outage that began before the alert may have been reported, so its end is too.
-  if (topic === 'up' && (state?.containers[container]?.outages?.at(-1)?.at ?? 0) < alert.since) return notice;
-  return { ...notice, follows: 'needs-person', joins: undefined };
+/** Whether the alert stands for this down or up. An outage that began before it is reported, and so is its end. */
+export function isFlapping({ topic, container, about, at }: Notice, state: State): boolean {
+  if (container === null || (topic !== 'down' && topic !== 'up') || about?.kind === 'still-down')
+    return false;
+  const alert = flappingAlert(state, container);
+  const beganAt = topic === 'down' ? at : state.containers[container]?.outages?.at(-1)?.at;
+  return alert !== undefined && beganAt !== undefined && beganAt > alert.since;
 }
 
 /** Holds the alerts about such a guest's outage until it has lasted, and then makes sure that there is one. */

@@ -134,10 +134,7 @@ function reconciledNotice(
   const notice = (urgency: Urgency, about: KnownAbout, details: string): Notice =>
     createNotice(at, 'returned', urgency, container, about, details);
   if (oldCopy === undefined)
-    return {
-      ...notice('info', { kind: 'corrected' }, `done: ${text}`),
-      ...(more?.isTidying === true ? { follows: 'failover' } : {}),
-    };
+    return notice('info', { kind: more?.isTidying === true ? 'tidied' : 'corrected' }, `done: ${text}`);
   const { label, node, epoch, wasAway, wasRunning, isAtHome, hasLostChanges, isNeeded = false } = oldCopy;
   const next =
     oldCopy.isReplaced === true

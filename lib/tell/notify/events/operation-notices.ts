@@ -52,7 +52,6 @@ export function startedNotice(
     ...createNotice(at, 'failover', 'warning', event.container, about, event.text),
     key: `${event.operation} started`,
     claims: [{ condition: 'failover-started', subject: event.container, state: 'event' }],
-    ...(event.since == null ? {} : { follows: 'down' }),
   };
 }
 
@@ -187,12 +186,11 @@ function resultText(result: Result): Pick<Notice, 'text' | 'next'> {
   return steps.length === 0 ? { text } : { text, next: steps.join('; ') };
 }
 
-function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins' | 'follows'> {
-  const { warnings, warningSteps = [], upForMs = 0, wasDown = true } = event[INTERNAL] ?? {};
+function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins'> {
+  const { warnings, warningSteps = [], upForMs = 0 } = event[INTERNAL] ?? {};
   if (event.of === 'failover') {
     const asks = warningSteps.length > 0 || event.next !== undefined;
     return { joins: (warnings?.length !== 0 || asks) && upForMs >= UP_DELAY_MS ? 'backups' : 'move' };
   }
-  // The start after a boot ends no outage.
-  return event.of === 'start' && !wasDown ? { follows: 'down' } : { joins: 'recovery' };
+  return { joins: 'recovery' };
 }

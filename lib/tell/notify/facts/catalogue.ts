@@ -61,6 +61,7 @@ const DECIDES_AGAIN: Pick<Wording, 'todo' | 'effect'> = {
     recovery === undefined ? '' : 'If the outage lasts, ProxWarden acts again or alerts you.',
 };
 const IS_RECOVERED: Pick<Wording, 'todo' | 'effect'> = { ...DECIDES_AGAIN, effect: outlook };
+const CHANGE: Wording = { title: ({ guests }) => `ProxWarden has made a change for ${guests}` };
 const NOTHING = (): null => null;
 
 const are = ({ guests, n, is, state }: Facts): string =>
@@ -339,7 +340,9 @@ const EVENTS = {
     effect: () => 'The cause is a power cut, or a reset by the watchdog for lack of quorum.',
     joinsNodes: true,
   },
-  corrected: { title: ({ guests }) => `ProxWarden has made a change for ${guests}` },
+  corrected: CHANGE,
+  /** The change has only removed a leftover of ProxWarden. */
+  tidied: CHANGE,
   request: { title: ({ name }) => name, todo: NOTHING },
   gap: { title: () => 'ProxWarden is running again after a gap' },
 } as const satisfies Record<string, Wording>;

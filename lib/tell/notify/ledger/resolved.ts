@@ -37,7 +37,7 @@ export interface Present {
 }
 
 /** What differs from the plain all-clear of the catalogue. */
-type Ending = Partial<Pick<AlertContent, 'text' | 'next' | 'follows' | 'joins'>> & {
+type Ending = Partial<Pick<AlertContent, 'text' | 'next' | 'joins'>> & {
   readonly about?: Partial<KnownAbout>;
 };
 
@@ -88,13 +88,10 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
   // An alert also ends when its guest is stopped manually, or its guest or node is removed from the inventory.
   const isUp = up.has(name);
   const hasMoved = (movedAt.get(name) ?? 0) > (sentOf(need)?.at ?? 0);
-  const guest = (): Ending => {
-    const bundling = hasMoved ? ({ follows: 'failover' } as const) : ({ joins: 'recovery' } as const);
-    if (!isUp) return {};
-    return need.isAboutCopies === true || need.about?.kind === 'unprotected'
-      ? { about: { kind: 'fixed' }, ...bundling }
-      : { about: { kind: 'up' }, ...bundling };
-  };
+  const endedBy = hasMoved ? 'failover' : undefined;
+  const isFixed = need.isAboutCopies === true || need.about?.kind === 'unprotected';
+  const guest = (): Ending =>
+    isUp ? { about: { kind: isFixed ? 'fixed' : 'up', endedBy }, joins: 'recovery' } : {};
   const endings: Partial<Record<ConditionKind, () => Ending | null>> = {
     container: guest,
     down: guest,
@@ -103,7 +100,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     slow: () => null,
     uncopied: () =>
       present.open.includes(`unsaved ${name}`) ? null : isUp ? { about: { kind: 'fixed' } } : {},
-    jobs: () => (hasMoved ? { follows: 'failover' } : {}),
+    jobs: () => ({ about: { endedBy } }),
     off: () => {
       const advice = present.hasGuestsAway?.(name) === true ? { next: failbackAdvice(`--node ${name}`) } : {};
       return isUp ? { ...nodeIsBack(name, need), ...advice } : {};
@@ -130,12 +127,8 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
         };
       // The last all-clear for these guests covers this one.
       const remains = guests?.every((each) => present.atRisk?.has(each)) === true;
-      const about = { guests, obstacle: name };
-      return {
-        about,
-        text: `no longer applies: ${riskOf({ kind, ...about }) ?? reason}`,
-        ...(remains ? { follows: 'needs-person' } : {}),
-      };
+      const about = { guests, obstacle: name, endedBy: remains ? 'warning' : undefined } as const;
+      return { about, text: `no longer applies: ${riskOf({ kind, ...about }) ?? reason}` };
     },
     sight: () => withWaitingGuests(monitoringResumed(need, present), need, present),
   };
@@ -173,7 +166,7 @@ function monitoringResumed(need: Need, present: Present): Ending {
     };
   // The last of two nodes has regained quorum for a failover, and the other one is still down.
   if ((offlineNodes.length > 0 || !hasNodeReturned) && [...movedAt.values()].some((at) => at > sentAt))
-    return { ...monitoring, follows: 'failover' };
+    return { about: { state: 'ended', endedBy: 'failover' } };
   const { kind, name } = need.about ?? {};
   const named = [...up].find((one) => one.endsWith(`/${name}`));
   const place =

@@ -126,20 +126,14 @@ function isFenceUnreported(state: State): boolean {
   );
 }
 
-/** Divides a target's due entries. Those in neither list keep waiting. A program receives every event at once. */
+/** The due entries that a target gets now. A program receives every event at once. */
 export function bundle<T extends { readonly notice: Notice }>(
   target: NotifyTarget,
   due: readonly T[],
   isOpen: (notice: Notice) => boolean,
-): { readonly send: readonly T[]; readonly drop: readonly T[] } {
-  const news = due.filter(
-    ({ notice: { follows } }) => follows === undefined || !target.topics.includes(follows),
-  );
-  if (isProgram(target)) return { send: due, drop: [] };
+): readonly T[] {
+  if (isProgram(target)) return due;
+  if (due.every(({ notice }) => isOpen(notice))) return [];
   // Whatever waits is sent along, so that no notice overtakes an older one, unless its advice would come too early.
-  if (news.some(({ notice }) => !isOpen(notice)))
-    return { send: due.filter(({ notice }) => notice.about?.kind !== 'off' || !isOpen(notice)), drop: [] };
-  const waits = (entry: T): boolean =>
-    news.includes(entry) || (news.length > 0 && entry.notice.joins !== undefined);
-  return { send: [], drop: due.filter((entry) => !waits(entry)) };
+  return due.filter(({ notice }) => notice.about?.kind !== 'off' || !isOpen(notice));
 }

@@ -1,9 +1,40 @@
 /** Decides which notices tell a person nothing new, because another message reports the same. Pure. */
 
+import type { NotifyTarget, Topic } from '../../../model/inventory/notify.ts';
+import { sentOf } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
 import { TOLD } from '../../../model/state/told.ts';
 import { getOwn } from '../../../util/lists.ts';
+import { isFlapping } from '../conditions/flapping.ts';
 import { nodeIn, worded, type Notice } from '../facts/notices.ts';
+import { isProgram } from '../incidents/incident.ts';
+import { unlessChoiceIsOpen } from '../wording/action-required.ts';
+
+/** A program gets every event. `known`: the keys of earlier notices. */
+export function isCovered(
+  notice: Notice,
+  target: NotifyTarget,
+  state: State,
+  known: readonly string[],
+): boolean {
+  const topic = isProgram(target) ? undefined : coveringTopic(notice, state, known);
+  return topic !== undefined && target.topics.includes(topic);
+}
+
+/** The topic of that other message. */
+function coveringTopic(notice: Notice, state: State, known: readonly string[]): Topic | undefined {
+  const { topic, container, about } = notice;
+  const { kind, endedBy, downSince, name } = about ?? {};
+  // The start after a boot ends no outage.
+  if (kind === 'started' || (kind === 'failover-started' && downSince !== undefined)) return 'down';
+  if (kind === 'tidied' || endedBy === 'failover' || repeatsArrival(notice, known)) return 'failover';
+  if (kind === 'up' && Object.hasOwn(state.told, `${TOLD.handover}${container}`)) return 'up';
+  // The end of a pause or a maintenance that has had an alert is reported by the all-clear of that alert.
+  const alert = state.needs[kind === 'paused' ? kind : `${kind} ${container ?? name}`];
+  if (topic === 'brake' && about?.state === 'ended' && sentOf(alert) !== undefined) return 'needs-person';
+  if (endedBy === 'warning' || isFlapping(notice, state)) return 'needs-person';
+  return unlessChoiceIsOpen(notice, () => state).follows;
+}
 
 /** Equal for the starts of an outage's failovers, and for its attempts that were cancelled alike. */
 export function attemptOf({ key, topic, container, about, text }: Notice): string {
@@ -12,13 +43,9 @@ export function attemptOf({ key, topic, container, about, text }: Notice): strin
 }
 
 /** A failover that ends long after its guest was reported up needs a second all-clear only for a step. */
-export function repeatsArrival({ key, about, next }: Notice, known: readonly string[]): boolean {
+function repeatsArrival({ key, about, next }: Notice, known: readonly string[]): boolean {
   const isResult = about?.to !== undefined && key.endsWith(' ended') && next === undefined;
   return isResult && known.includes(key.replace(/ended$/, 'answers'));
-}
-
-export function isReportedByPeer({ about, container }: Notice, { told }: State): boolean {
-  return about?.kind === 'up' && Object.hasOwn(told, `${TOLD.handover}${container}`);
 }
 
 /** The node whose return the notice reports. */

@@ -142,14 +142,13 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
           outbox[list] = outbox[list].filter((entry) => names.has(entry.target));
         return only.flatMap((target) => {
           const present = addNews(outbox, target);
-          const { send, drop } = bundle(
+          const send = bundle(
             target,
             outbox.waiting.filter((entry) => entry.target === target.name && isFree(entry)),
             (notice) =>
               (present !== undefined && awaitsStep(notice, outbox.incidents, target, present)) ||
               isOpen(notice),
           );
-          outbox.waiting = outbox.waiting.filter((entry) => !drop.includes(entry));
           if (send.length > 0 && target.via.kind === 'ntfy') {
             if (isRationed(outbox.sent ?? {}, send, now)) return [];
             outbox.sent = withSent(outbox.sent ?? {}, send, now);

@@ -6,6 +6,7 @@ import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import { idOf } from '../../../model/owner-step.ts';
 import { getOwn, groupBy } from '../../../util/lists.ts';
 import { HOUR_MS } from '../../../util/units.ts';
+import { isFlapping } from '../conditions/flapping.ts';
 import { asOf, HOLD_MS, needKeyOf, Notice, withNeed } from '../facts/notices.ts';
 import type { Progress } from '../facts/progress.ts';
 import {
@@ -18,7 +19,7 @@ import {
   readsIncidents,
 } from '../incidents/incident.ts';
 import { compare, newsOf } from '../incidents/news.ts';
-import { afterReturn, attemptOf, isReportedByPeer, repeatsArrival, returnedNode } from './covered.ts';
+import { afterReturn, attemptOf, isCovered, returnedNode } from './covered.ts';
 import { SentTitles } from './rationing.ts';
 
 /** The queue limit per target. Beyond it the oldest messages are dropped, the least urgent first. */
@@ -80,19 +81,13 @@ export function addNotices(
     if (isKnown) continue;
     const role = progress === undefined ? 'own' : applyNotice(outbox.incidents, notice, progress.state);
     for (const target of isRepeat ? [] : targets.filter(({ topics }) => wants(topics, notice))) {
+      const alert = takeHeldAlert(outbox, entryFor(target, notice));
       const news = progress === undefined ? notice : newsFor(outbox, target, notice, progress);
       if (news === null) continue;
       const entry = entryFor(target, news);
-      const alert = takeHeldAlert(outbox, entry);
       // A warning that has ended before anybody heard of it needs no all-clear.
       if (alert?.isDispensable === true && notice.urgency === 'info' && role !== 'end') continue;
-      if (
-        !readsIncidents(target) ||
-        role === 'own' ||
-        role === 'end' ||
-        (notice.follows !== undefined && role === 'aside')
-      )
-        outbox.waiting.push(entry);
+      if (!readsIncidents(target) || role === 'own' || role === 'end') outbox.waiting.push(entry);
       else if (role === 'aside') outbox.held.push(entry);
     }
     const node = returnedNode(notice);
@@ -106,7 +101,7 @@ export function addNotices(
 /** A program gets every event. The notices of one return share a message as long as that is queued. */
 function newsFor(outbox: Outbox, target: NotifyTarget, notice: Notice, { state }: Progress): Notice | null {
   if (isProgram(target)) return notice;
-  if (isReportedByPeer(notice, state) || repeatsArrival(notice, outbox.known)) return null;
+  if (isCovered(notice, target, state, outbox.known)) return null;
   const node = returnedNode(notice);
   const sentAt = getOwn(outbox.returns ?? {}, node ?? '');
   const isWaiting = (each: OutboxEntry): boolean =>
@@ -155,7 +150,9 @@ export function queueNews(
     const notices = newsOf(comparison, guest, target, progress);
     const own = (queued.get(guest) ?? []).map(({ entry }) => entry);
     if (notices === 'soon' || own.some((entry) => entry.isDerived === true && !isFree(entry))) continue;
-    const wanted = notices.filter((notice) => wants(target.topics, notice));
+    const wanted = notices.filter(
+      (notice) => wants(target.topics, notice) && !isFlapping(notice, progress.state),
+    );
     if (isQueued(wanted, own) || (own.length > 0 && isHealthy(progress.state, guest))) continue;
     replaced.add(guest);
     for (const notice of wanted) news.set(notice.key, notice);
@@ -228,9 +225,10 @@ function releasedAsides(
     const key = needKeyOf(notice);
     const need = getOwn(state.needs, key ?? '');
     if (key !== undefined && (need === undefined || need.dormant === true)) return [];
-    const current = asOf(need === undefined ? notice : withNeed(notice, need), now);
     // A detail joins the all-clear, and is no message by itself.
-    return entryFor(target, isDetail(notice) ? { ...current, follows: 'down', joins: 'recovery' } : current);
+    if (isDetail(notice) && !guestsOf(notice).some((guest) => queuedGuests.has(guest))) return [];
+    const current = asOf(need === undefined ? notice : withNeed(notice, need), now);
+    return entryFor(target, isDetail(notice) ? { ...current, joins: 'recovery' } : current);
   });
 }
 

@@ -107,7 +107,6 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const guestsOf = (matches: (notice: Notice) => boolean): Set<string | null> =>
     new Set(notices.filter(matches).map(({ container }) => container));
   const up = guestsOf(({ topic }) => topic === 'up');
-  const hasNews = notices.some(({ topic, follows }) => topic === 'failover' || follows === undefined);
   const reported = guestsOf(
     ({ topic, about }) => topic !== 'down' && CAUSES.has(about?.kind) && about?.state === undefined,
   );
@@ -119,16 +118,13 @@ function withoutRepeats(notices: readonly Notice[]): readonly Notice[] {
   const returnedNodes = new Set(
     notices.flatMap(({ about }) => (about?.kind === 'node-back' ? nodeIn(about) : [])),
   );
-  const explainsEnd = notices.some(
-    ({ about, follows }) => follows === undefined && (about?.state === 'past' || RECOVERIES.has(about?.kind)),
-  );
+  const explainsEnd = notices.some(({ about }) => about?.state === 'past' || RECOVERIES.has(about?.kind));
   return notices.filter((notice) => {
-    const { topic, urgency, container, about, follows } = notice;
+    const { topic, urgency, container, about } = notice;
     if (isPartOfAbsence(about) && returnedNodes.has(nodeIn(about))) return false;
     if (topic === 'down') return !reported.has(container);
     if (about?.kind === 'failover-started') return !recovering.has(container);
     if (about?.kind === 'request') return !notices.some((other) => other.about?.kind === 'cancelled');
-    if (follows === 'failover' && topic !== 'failover' && hasNews) return false;
     if (topic !== 'needs-person' || urgency !== 'info') return true;
     if ((about?.kind === 'sight' || about?.kind === 'no-quorum') && about.state !== 'past' && explainsEnd)
       return false;

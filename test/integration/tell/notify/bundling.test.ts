@@ -3,27 +3,29 @@ import { test } from 'node:test';
 import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
 import { emptyGuestState, emptyState } from '../../../../lib/model/state/empty-state.ts';
 import { bundle, isEventOpen } from '../../../../lib/tell/notify/queue/bundling.ts';
+import { isCovered } from '../../../../lib/tell/notify/queue/covered.ts';
 import { composeMessage } from '../../../../lib/tell/notify/wording/compose.ts';
 import { about, NOW } from './about.ts';
 
 const url = { kind: 'url', url: 'http://notify.invalid/' } as const;
 const PHONE: NotifyTarget = { name: 'phone', topics: ['down', 'failover'], via: { kind: 'ntfy', url } };
-const started = { notice: about('started', { topic: 'failover', follows: 'down' }) };
+const started = about('started', { topic: 'failover', about: { kind: 'failover-started', downSince: NOW } });
 const done = { notice: about('done', { topic: 'failover', joins: 'move' }) };
 const sent = (target: NotifyTarget, due: readonly (typeof done)[]): string[] =>
-  bundle(target, due, ({ joins }) => joins !== undefined).send.map(({ notice }) => notice.title);
+  bundle(target, due, ({ joins }) => joins !== undefined).map(({ notice }) => notice.title);
 
 test('a webhook receives every event at once, and a phone waits', () => {
   const via = { kind: 'webhook', url, method: 'POST', headers: {} } as const;
-  assert.deepEqual(sent({ ...PHONE, via }, [started, done]), ['started', 'done']);
-  assert.deepEqual(
-    bundle(PHONE, [started, done], () => true),
-    { send: [], drop: [started] },
-  );
+  assert.deepEqual([sent({ ...PHONE, via }, [done]), sent(PHONE, [done])], [['done'], []]);
+  assert.equal(isCovered(started, { ...PHONE, via }, emptyState(), []), false);
 });
 
-test('a notice is left out only for a target that receives the one it follows', () => {
-  assert.deepEqual(sent({ ...PHONE, topics: ['failover'] }, [started]), ['started']);
+test('a notice is left out only for a target that receives the one that covers it', () => {
+  const targets: NotifyTarget[] = [PHONE, { ...PHONE, topics: ['failover'] }];
+  assert.deepEqual(
+    targets.map((target) => isCovered(started, target, emptyState(), [])),
+    [true, false],
+  );
 });
 
 test('a failure does not wait, and takes the waiting notices along', () => {

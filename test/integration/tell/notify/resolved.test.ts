@@ -130,14 +130,14 @@ test('the end of a backup warning does not claim that its job is repaired', () =
 
 test('a repaired job gets an all-clear, unless the guest has moved', () => {
   const known = { 'jobs web': { since: 0, toldAt: 1, container: 'web', title: 'missed', text: '' } };
-  const follows = (at: number): unknown[] =>
+  const endedBy = (at: number): unknown[] =>
     reconcileAlerts(known, [], {
       now: NOW,
       repeatMs: null,
       unsettled: new Set(),
       movedAt: new Map([['web', at]]),
-    }).notices.map((notice) => notice.follows);
-  assert.deepEqual([follows(0), follows(2)], [[undefined], ['failover']]);
+    }).notices.map((notice) => notice.about?.endedBy);
+  assert.deepEqual([endedBy(0), endedBy(2)], [[undefined], ['failover']]);
 });
 
 test('a warning that ends without a repair gets no all-clear', () => {
@@ -151,7 +151,7 @@ test('a warning that ends without a repair gets no all-clear', () => {
   );
   for (const key of ['unsaved web', 'uncopied web'] as const) {
     const { notices } = reconcileAlerts(known, [{ key, container: 'web', text: '' }], present);
-    assert.equal(notices.at(-1)?.follows, 'needs-person');
+    assert.equal(notices.at(-1)?.about?.endedBy, 'warning');
   }
 });
 
