@@ -44,6 +44,8 @@ const About = z.object({
   absentAt: z.number().optional(),
   /** For an all-clear: what has taken the place of its alert. */
   endedBy: z.enum(['failover', 'warning']).optional(),
+  /** For a request from the phone: its node has responded since. */
+  hasResponded: z.boolean().optional(),
   /** For a reminder: when the condition began. */
   since: z.number().optional(),
   /** Absent: the condition is present, or this is an event. `ended`: like `resolved`, but other trouble remains. */

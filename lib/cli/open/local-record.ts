@@ -122,7 +122,7 @@ export async function rejoin(context: ActContext, notifier: Notifier): Promise<v
 
 /** The other nodes are passing on their alerts too, and the next poll reports the return. */
 function withOtherNodes(notice: Notice, now: number): Notice {
-  return notice.about?.state === 'past' ? { ...notice, seenAt: notice.at, at: now, joins: 'return' } : notice;
+  return notice.about?.state === 'past' ? { ...notice, seenAt: notice.at, at: now } : notice;
 }
 
 /**

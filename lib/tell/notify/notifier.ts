@@ -19,7 +19,7 @@ import { isProgram, type Incidents } from './incidents/incident.ts';
 import { promisedTimes, recordMessage } from './incidents/news.ts';
 import type { Findings } from './incidents/standing.ts';
 import { withDownGuests } from './ledger/resolved.ts';
-import { awaitsOthers, isEventOpen } from './queue/bundling.ts';
+import { awaitsOthers, eventOf, isEventOpen } from './queue/bundling.ts';
 import type { OutboxStore } from './queue/outbox.ts';
 import type { OutboxEntry } from './queue/queue.ts';
 import { withOpenSteps } from './wording/action-required.ts';
@@ -146,7 +146,8 @@ export function createNotifier({
   function openEvents(): (notice: Notice) => boolean {
     let known: Progress | undefined;
     return (notice) => {
-      if (progress === undefined || (notice.joins === undefined && notice.urgency === 'urgent')) return false;
+      if (progress === undefined || (eventOf(notice) === undefined && notice.urgency === 'urgent'))
+        return false;
       const present = tolerate(() => (known ??= progress()));
       return present !== undefined && (isEventOpen(notice, present) || awaitsOthers(notice, present));
     };

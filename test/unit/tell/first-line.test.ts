@@ -114,9 +114,9 @@ test('the all-clear of a risk is news unless another one of its guests remains, 
     [risk('target', ['web', 'db'])],
   ].map((remaining) => {
     const { ledger } = reconcileAlerts({}, [risk('backup', ['web']), ...remaining], FOLD);
-    return reconcileAlerts(ledger, remaining, FOLD).notices.map((notice) => notice.follows);
+    return reconcileAlerts(ledger, remaining, FOLD).notices.map((notice) => notice.about?.endedBy);
   });
-  assert.deepEqual(follows, [[undefined], [undefined], [undefined], ['needs-person']]);
+  assert.deepEqual(follows, [[undefined], [undefined], [undefined], ['warning']]);
 });
 
 test('nodes that have restarted share a title, except one whose return is reported', () => {

@@ -19,7 +19,6 @@ export function noticeOf(event: Event, at: number): Notice | null {
         return {
           ...createNotice(at, 'down', 'urgent', container, { kind, ...withoutChecks(event) }, reason),
           claims: [{ condition: 'guest-down', subject: container, state: 'present' }],
-          joins: 'outage',
         };
       const downSince = since === null ? undefined : since - (uncountedMs ?? 0);
       const from = downSince === undefined ? '' : ` (from ${formatMoment(downSince, at)})`;
@@ -44,7 +43,6 @@ export function noticeOf(event: Event, at: number): Notice | null {
           text,
         ),
         claims: [{ condition: 'guest-down', subject: container, state: 'resolved' }],
-        joins: 'recovery',
       };
     }
     case 'operation-started':
@@ -110,9 +108,6 @@ function noteNotice(note: Extract<Event, { kind: 'note' }>, at: number): Notice 
   return {
     ...createNotice(at, urgent ? 'needs-person' : topic, urgency, container, subject, text),
     ...splitOffStep({ text, next: more?.next }),
-    ...(topic === 'returned' && more?.about !== undefined
-      ? { joins: more.about.kind.startsWith('old-') ? 'backups' : 'return' }
-      : {}),
     ...(more?.about?.guests === undefined
       ? {}
       : { claims: claimsOfMove(more.about.kind, more.about.guests) }),
@@ -159,7 +154,6 @@ function reconciledNotice(
           wasAway ? '' : `it is ${label} on ${node}`,
         )),
     ...advice,
-    joins: 'return',
     // Several hosts may find the old copy in the same second.
     ...(wasAway ? { key: `${container} ${label} ${epoch} returned` } : {}),
   };

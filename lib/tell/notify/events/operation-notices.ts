@@ -69,7 +69,6 @@ export function answersNotice(event: Extract<Event, { kind: 'answers' }>, at: nu
         state: event[INTERNAL]?.isUnverified === true ? 'unknown' : 'resolved',
       },
     ],
-    joins: 'move',
   };
 }
 
@@ -90,18 +89,10 @@ export function endedNotice(event: Ended, at: number): Notice | null {
     ...(status === 'done' ? resultText(event) : { ...splitOffStep({ text, next }), ...setbackOf(event) }),
     key: `${operation} ended`,
     claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
-    ...(status === 'done' ? bundlingOfSuccess(event) : {}),
     // The guest was checked before the backup of its copy, during which its node may have failed.
     ...(status === 'done' && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
-    // The usual reason is that the guest's node has returned, and then the guest is about to be up.
-    ...(status === 'cancelled' &&
-    of === 'failover' &&
-    (event.since ?? event[INTERNAL]?.failedNode) !== undefined
-      ? { joins: 'return' }
-      : {}),
-    ...(status === 'cancelled' && event[INTERNAL]?.isPlanned === true
-      ? { joins: 'move', next: REPEAT_MOVE }
-      : {}),
+    ...(status === 'cancelled' && aboutEnd(event).name === 'failover' ? { joins: 'return' } : {}),
+    ...(status === 'cancelled' && event[INTERNAL]?.isPlanned === true ? { next: REPEAT_MOVE } : {}),
     ...(next === undefined ? {} : { next, remedies }),
   };
 }
@@ -184,13 +175,4 @@ function resultText(result: Result): Pick<Notice, 'text' | 'next'> {
   const steps = [...warningSteps, ...(followUp === undefined ? [] : [followUp])];
   const text = steps.reduce((rest, next) => splitOffStep({ text: rest, next }).text, notes.join('; '));
   return steps.length === 0 ? { text } : { text, next: steps.join('; ') };
-}
-
-function bundlingOfSuccess(event: Ended): Pick<Notice, 'joins'> {
-  const { warnings, warningSteps = [], upForMs = 0 } = event[INTERNAL] ?? {};
-  if (event.of === 'failover') {
-    const asks = warningSteps.length > 0 || event.next !== undefined;
-    return { joins: (warnings?.length !== 0 || asks) && upForMs >= UP_DELAY_MS ? 'backups' : 'move' };
-  }
-  return { joins: 'recovery' };
 }

@@ -60,7 +60,6 @@ export function withNodeReturns(
           '',
         ),
         claims: [{ condition: 'node-down', subject: place, state: 'resolved' }],
-        joins: 'return',
       });
   }
   return { ledger, notices: [...notices, ...returns], told };

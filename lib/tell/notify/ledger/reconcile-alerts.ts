@@ -146,7 +146,7 @@ function reconcileOpenAlert(
   const notice = alertNotice(`${key} ${now}`, now, isHarmless ? 'warning' : 'urgent', {
     ...content,
     ...(action === undefined ? {} : { action }),
-    ...(isReminder ? reminderOf(content, Math.min(since, beganAt), now) : { follows, joins }),
+    ...(isReminder ? reminderOf(content, Math.min(since, beganAt), now) : { follows }),
     // The outages of a guest that fails repeatedly have no messages of their own.
     ...(isHarmless && sent === undefined && kindOf(key) !== 'again' ? { isDispensable: true } : {}),
     claims: claimsOf({ ...stored, key }, isUnknown === true ? 'unknown' : 'present'),

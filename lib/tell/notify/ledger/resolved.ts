@@ -37,7 +37,7 @@ export interface Present {
 }
 
 /** What differs from the plain all-clear of the catalogue. */
-type Ending = Partial<Pick<AlertContent, 'text' | 'next' | 'joins'>> & {
+type Ending = Partial<Pick<AlertContent, 'text' | 'next'>> & {
   readonly about?: Partial<KnownAbout>;
 };
 
@@ -90,8 +90,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
   const hasMoved = (movedAt.get(name) ?? 0) > (sentOf(need)?.at ?? 0);
   const endedBy = hasMoved ? 'failover' : undefined;
   const isFixed = need.isAboutCopies === true || need.about?.kind === 'unprotected';
-  const guest = (): Ending =>
-    isUp ? { about: { kind: isFixed ? 'fixed' : 'up', endedBy }, joins: 'recovery' } : {};
+  const guest = (): Ending => (isUp ? { about: { kind: isFixed ? 'fixed' : 'up', endedBy } } : {});
   const endings: Partial<Record<ConditionKind, () => Ending | null>> = {
     container: guest,
     down: guest,
@@ -108,7 +107,6 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     reset: () => (isUp ? nodeIsBack(name, need) : null),
     // The alert also ends when the node fails, or all watchdogs are disarmed.
     unarmed: () => (isUp && !hasOpen(present, 'disarmed') ? {} : null),
-    'no-spare-vote': () => (present.returnedNode === undefined ? {} : { joins: 'return' }),
     run: () => (need.about?.kind === 'state-damaged' ? { about: { kind: 'state-damaged' } } : {}),
     service: () => (present.hosts?.includes(name) === true ? { about: { kind: 'run' } } : {}),
     split: () => ({ next: 'check the changes that were made during the split' }),
@@ -139,7 +137,6 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
 function nodeIsBack(name: string, need: Need): Ending {
   return {
     about: { kind: 'node-back', name, absentAt: sentOf(need)?.at, state: undefined },
-    joins: 'return',
   };
 }
 
@@ -162,7 +159,6 @@ function monitoringResumed(need: Need, present: Present): Ending {
       ...monitoring,
       text: `the API of ${listed(silentNodes)} does not respond`,
       next: `run \`systemctl restart pveproxy pvedaemon\` on ${listed(silentNodes)}`,
-      joins: 'recovery',
     };
   // The last of two nodes has regained quorum for a failover, and the other one is still down.
   if ((offlineNodes.length > 0 || !hasNodeReturned) && [...movedAt.values()].some((at) => at > sentAt))
@@ -176,9 +172,9 @@ function monitoringResumed(need: Need, present: Present): Ending {
   const lackedQuorum = kind === 'no-quorum' || parts.some((part) => part.includes('/'));
   if (offlineNodes.length > 0)
     return lackedQuorum
-      ? { about: { kind: 'without-node', name: listed(offlineNodes), state: 'ended' }, joins: 'recovery' }
-      : { ...monitoring, text: `still offline: ${listed(offlineNodes)}`, joins: 'recovery' };
-  return { about: quorum, joins: 'recovery' };
+      ? { about: { kind: 'without-node', name: listed(offlineNodes), state: 'ended' } }
+      : { ...monitoring, text: `still offline: ${listed(offlineNodes)}` };
+  return { about: quorum };
 }
 
 function hasOpen({ open }: Present, kind: ConditionKind): boolean {

@@ -2,11 +2,12 @@
 
 import { poweredOffTime } from '../../../decide/nodes/switched-off.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
+import { kindOf } from '../../../model/conditions.ts';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import type { GuestState, State } from '../../../model/state/state.ts';
 import { storedDecision } from '../../../model/state/told.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
-import type { Notice } from '../facts/notices.ts';
+import { needKeyOf, type Notice } from '../facts/notices.ts';
 import { hasLostNode, isMoving, type Progress } from '../facts/progress.ts';
 import { isProgram } from '../incidents/incident.ts';
 
@@ -19,6 +20,7 @@ const MAX_WAIT_MS = {
   recovery: 300_000,
   return: 300_000,
 } as const;
+type Event = keyof typeof MAX_WAIT_MS;
 /**
  * These wait until all moves have ended. An operator who has ordered the moves needs one message, and the advice to power
  * a fenced node on would cancel its failovers.
@@ -30,32 +32,59 @@ const AFTER_MOVES = {
 const STAGES_MS = 30_000;
 const LATE_MS = 5 * MINUTE_MS;
 
+/** The event whose other notices this one waits for. A reminder waits for nothing. */
+export function eventOf(notice: Notice): Event | undefined {
+  const { topic, urgency, container, about, seenAt, next } = notice;
+  const { kind, name, state, since } = about ?? {};
+  const condition = kindOf(needKeyOf(notice) ?? '');
+  // The nodes that rejoin their cluster pass on their alerts at the same time.
+  if (state === 'past' && seenAt !== undefined) return 'return';
+  if (since !== undefined) return undefined;
+  if (kind === 'node-back' || kind === 'old-copy-kept' || kind === 'restarted') return 'return';
+  if (kind === 'old-copies' || kind === 'old-archives') return 'backups';
+  // The usual reason is that the guest's node has returned, and then the guest is about to be up.
+  if (kind === 'cancelled' && topic === 'failover') return name === 'failover' ? 'return' : 'move';
+  if (kind === 'request') return about?.hasResponded === true ? 'return' : undefined;
+  if (topic === 'failover' && about?.to !== undefined)
+    return seenAt !== undefined && (urgency !== 'info' || next !== undefined) ? 'backups' : 'move';
+  if (kind === 'up' || kind === 'fixed' || kind === 'up-again' || kind === 'unverified')
+    return container === null ? 'return' : 'recovery';
+  if (urgency === 'info') {
+    if (condition === 'no-spare-vote') return 'return';
+    return condition === 'sight' || topic === 'returned' ? 'recovery' : undefined;
+  }
+  if (condition === 'container' || (topic === 'down' && kind !== 'still-down')) return 'outage';
+  if (condition === 'off' || condition === 'reset') return 'move';
+  return condition === 'disarmed' ? 'return' : undefined;
+}
+
 /** How late a message is about `own`, which are some of `all` its notices; 0: it has only waited for the rest of its event. */
 export function delayOf(own: readonly Notice[], all: readonly Notice[], now: number): number {
   const newest = Math.max(...all.map(({ at }) => at));
-  const delays = own.map(({ at, seenAt = at, joins, about }) => {
+  const delays = own.map((notice) => {
+    const { at, seenAt = at, about } = notice;
     // A node that has rejoined its cluster queues its old alerts again.
     const from = about?.state === 'past' ? seenAt : AFTER_MOVES.kinds.has(about?.kind) ? newest : at;
-    return now - from > LATE_MS + MAX_WAIT_MS[joins ?? 'outage'] ? now - from : 0;
+    return now - from > LATE_MS + MAX_WAIT_MS[eventOf(notice) ?? 'outage'] ? now - from : 0;
   });
   return Math.max(...delays);
 }
 
 /** Whether more notices of the same event are expected soon. */
-export function isEventOpen({ joins, at, container, about }: Notice, progress: Progress): boolean {
-  const { state, now } = progress;
+export function isEventOpen(notice: Notice, progress: Progress): boolean {
+  const [{ at, container, about }, { state, now }, event] = [notice, progress, eventOf(notice)];
   const ageMs = Math.abs(now - at);
+  if (about?.kind === 'off' && !Object.hasOwn(state.needs, `off ${about.name}`)) return false;
   if (
-    joins === undefined ||
-    ageMs >= (AFTER_MOVES.kinds.has(about?.kind) ? AFTER_MOVES.maxWaitMs : MAX_WAIT_MS[joins])
+    event === undefined ||
+    ageMs >= (AFTER_MOVES.kinds.has(about?.kind) ? AFTER_MOVES.maxWaitMs : MAX_WAIT_MS[event])
   )
     return false;
-  if (about?.kind === 'off' && !Object.hasOwn(state.needs, `off ${about.name}`)) return false;
   const place = state.containers[container ?? '']?.current;
   const onNode = Object.entries(state.containers).filter(
     ([, { current }]) => place == null || (current?.cluster === place.cluster && current.node === place.node),
   );
-  switch (joins) {
+  switch (event) {
     case 'outage':
       return onNode.some(([, record]) => hasLostNode(record) && !record.down);
     case 'move':
@@ -79,12 +108,10 @@ export function isEventOpen({ joins, at, container, about }: Notice, progress: P
  * Whether a warning or an all-clear waits for others. The polls of several nodes and the daily check find the effects of
  * one cause seconds apart. Without frequent polls, the next run would be too late.
  */
-export function awaitsOthers(
-  { topic, urgency, at, about, joins }: Notice,
-  { state, now }: Progress,
-): boolean {
+export function awaitsOthers(notice: Notice, { state, now }: Progress): boolean {
+  const { topic, urgency, at, about } = notice;
   // It waits for the moves instead, and is sent with their result.
-  if (about?.kind === 'off' && joins !== undefined) return false;
+  if (about?.kind === 'off' && eventOf(notice) !== undefined) return false;
   const isPolled = state.everyMs !== undefined && Math.abs(now - (state.lastRunAt ?? 0)) < 2 * MINUTE_MS;
   const isCondition = topic === 'needs-person' && about?.kind !== 'request';
   return isPolled && isCondition && urgency !== 'urgent' && Math.abs(now - at) < STAGES_MS;

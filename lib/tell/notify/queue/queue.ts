@@ -227,8 +227,7 @@ function releasedAsides(
     if (key !== undefined && (need === undefined || need.dormant === true)) return [];
     // A detail joins the all-clear, and is no message by itself.
     if (isDetail(notice) && !guestsOf(notice).some((guest) => queuedGuests.has(guest))) return [];
-    const current = asOf(need === undefined ? notice : withNeed(notice, need), now);
-    return entryFor(target, isDetail(notice) ? { ...current, joins: 'recovery' } : current);
+    return entryFor(target, asOf(need === undefined ? notice : withNeed(notice, need), now));
   });
 }
 

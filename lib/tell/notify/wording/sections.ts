@@ -16,6 +16,7 @@ import {
 } from '../facts/catalogue.ts';
 import { commandsIn } from '../facts/items.ts';
 import { nodeIn, type Notice } from '../facts/notices.ts';
+import { eventOf } from '../queue/bundling.ts';
 
 const STEP_MAX = 200;
 const RECOVERIES = new Set<string | undefined>(['up', 'up-again', 'failed-back', 'node-back']);
@@ -155,10 +156,11 @@ function sectionKey({ about, title }: Notice): string {
 
 /** Whether the notice is past, or a later one reports how its outage or its operation has ended. */
 export function hasEnded(notice: Notice, all: readonly Notice[]): boolean {
-  const { claims, about, topic, container, at, joins } = notice;
+  const { claims, about, topic, container, at } = notice;
   if (claims?.[0]?.state === 'past' || about?.state === 'past') return true;
   // Its advice is for an outage that continues.
-  const isCancellation = joins === 'return' && (about?.kind === 'cancelled' || about?.kind === 'request');
+  const isCancellation =
+    eventOf(notice) === 'return' && (about?.kind === 'cancelled' || about?.kind === 'request');
   if (isCancellation && all.some((other) => other.about?.kind === 'node-back')) return true;
   const since = all.slice(all.findIndex(({ key }) => key === notice.key) + 1);
   if (about?.kind === 'request') return since.some((other) => RECOVERIES.has(other.about?.kind));

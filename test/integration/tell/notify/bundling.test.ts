@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NotifyTarget } from '../../../../lib/model/inventory/notify.ts';
 import { emptyGuestState, emptyState } from '../../../../lib/model/state/empty-state.ts';
-import { bundle, isEventOpen } from '../../../../lib/tell/notify/queue/bundling.ts';
+import { bundle, eventOf, isEventOpen } from '../../../../lib/tell/notify/queue/bundling.ts';
 import { isCovered } from '../../../../lib/tell/notify/queue/covered.ts';
 import { composeMessage } from '../../../../lib/tell/notify/wording/compose.ts';
 import { about, NOW } from './about.ts';
@@ -10,9 +10,9 @@ import { about, NOW } from './about.ts';
 const url = { kind: 'url', url: 'http://notify.invalid/' } as const;
 const PHONE: NotifyTarget = { name: 'phone', topics: ['down', 'failover'], via: { kind: 'ntfy', url } };
 const started = about('started', { topic: 'failover', about: { kind: 'failover-started', downSince: NOW } });
-const done = { notice: about('done', { topic: 'failover', joins: 'move' }) };
+const done = { notice: about('done', { topic: 'failover', about: { kind: 'moved', to: 'pve2' } }) };
 const sent = (target: NotifyTarget, due: readonly (typeof done)[]): string[] =>
-  bundle(target, due, ({ joins }) => joins !== undefined).map(({ notice }) => notice.title);
+  bundle(target, due, (notice) => eventOf(notice) !== undefined).map(({ notice }) => notice.title);
 
 test('a webhook receives every event at once, and a phone waits', () => {
   const via = { kind: 'webhook', url, method: 'POST', headers: {} } as const;
@@ -29,7 +29,10 @@ test('a notice is left out only for a target that receives the one that covers i
 });
 
 test('a failure does not wait, and takes the waiting notices along', () => {
-  assert.deepEqual(sent(PHONE, [done, { notice: about('failed') }]), ['done', 'failed']);
+  assert.deepEqual(sent(PHONE, [done, { notice: about('failed', { topic: 'failover' }) }]), [
+    'done',
+    'failed',
+  ]);
 });
 
 test('guests that count as down in different polls share a message, unless that takes 30 seconds', () => {
@@ -43,7 +46,7 @@ test('guests that count as down in different polls share a message, unless that 
   const first = about('pve1 is down (1 guest)', {
     about: { kind: 'node-down', name: 'home/pve1' },
     topic: 'needs-person',
-    joins: 'outage',
+    key: `container web ${NOW}`,
     action: { kind: 'failover', place: 'home/pve1' },
   });
   assert.deepEqual(

@@ -26,7 +26,7 @@ test('omits the recovery for targets that are notified of the failover result', 
   const one = notifier([hook('all', ['up', 'failover']), hook('some', ['up'])]);
   one.add([about('web is up again', { topic: 'up', about: { kind: 'up', endedBy: 'failover' } })]);
   await one.flush();
-  assert.deepEqual(told, ['some: web is up again']);
+  assert.deepEqual(told, ['some: web is up']);
 });
 
 test('repeated attempts within one outage are reported once', async (t) => {
@@ -39,7 +39,10 @@ test('repeated attempts within one outage are reported once', async (t) => {
   await one.flush();
   one.add([about('web: failover called off', { key: 'op-3' })]);
   await one.flush();
-  assert.deepEqual(told.toSorted(), ['log: web: failover called off', 'phone: web: failover called off']);
+  assert.deepEqual(
+    told.toSorted(),
+    ['log', 'phone'].map((to) => `${to}: the failover of web was cancelled`),
+  );
 });
 
 /** A state directory, a clock that the test sets, and programs whose calls are recorded; `broken` ones fail. */
