@@ -19,7 +19,7 @@ import { isProgram, type Incidents } from './incidents/incident.ts';
 import { promisedTimes, recordMessage } from './incidents/news.ts';
 import type { Findings } from './incidents/standing.ts';
 import { withDownGuests } from './ledger/resolved.ts';
-import { awaitsOthers, eventOf, isEventOpen } from './queue/bundling.ts';
+import { isEventOpen } from './queue/bundling.ts';
 import type { OutboxStore } from './queue/outbox.ts';
 import type { OutboxEntry } from './queue/queue.ts';
 import { withOpenSteps } from './wording/action-required.ts';
@@ -142,21 +142,11 @@ export function createNotifier({
     }
   }
 
-  /** Reads the progress at most once, and only if a notice could wait. */
-  function openEvents(): (notice: Notice) => boolean {
-    let known: Progress | undefined;
-    return (notice) => {
-      if (progress === undefined || (eventOf(notice) === undefined && notice.urgency === 'urgent'))
-        return false;
-      const present = tolerate(() => (known ??= progress()));
-      return present !== undefined && (isEventOpen(notice, present) || awaitsOthers(notice, present));
-    };
-  }
-
   async function flushNow(members: readonly NotifyTarget[], signal: AbortSignal | undefined): Promise<void> {
     if (members.length === 0) return;
+    let present: Progress | undefined;
     const due = outbox.take(targets, {
-      isOpen: openEvents(),
+      isOpen: (notice) => (present ??= readProgress()) !== undefined && isEventOpen(notice, present),
       only: members,
       host: ownHost(),
       progress: readForIncidents,

@@ -10,7 +10,7 @@ import { noticeOf } from '../../../lib/tell/notify/events/event-notices.ts';
 import { titleOf } from '../../../lib/tell/notify/facts/catalogue.ts';
 import { createNotice, type Alert, type Notice } from '../../../lib/tell/notify/facts/notices.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/ledger/reconcile-alerts.ts';
-import { awaitsOthers } from '../../../lib/tell/notify/queue/bundling.ts';
+import { isEventOpen } from '../../../lib/tell/notify/queue/bundling.ts';
 import { composeMessage } from '../../../lib/tell/notify/wording/compose.ts';
 import { InputError, StateError } from '../../../lib/util/errors.ts';
 import { DAY_MS, MINUTE_MS } from '../../../lib/util/units.ts';
@@ -156,7 +156,7 @@ test('a warning waits briefly for others, if the service is about to send it', (
   const [warning = isBack] = ofAlerts(risk('backup', ['web']));
   const state = { ...world().state, everyMs: 10_000, lastRunAt: NOW };
   const present = { state, running: [], now: NOW };
-  assert.ok(awaitsOthers(warning, present));
+  assert.ok(isEventOpen(warning, present));
   for (const [notice, progress] of [
     [{ ...warning, urgency: 'urgent' }, present],
     [{ ...warning, about: { kind: 'request' } }, present],
@@ -164,7 +164,7 @@ test('a warning waits briefly for others, if the service is about to send it', (
     [warning, { ...present, state: { ...state, everyMs: undefined } }],
     [warning, { ...present, state: { ...state, lastRunAt: NOW - DAY_MS } }],
   ] as const)
-    assert.ok(!awaitsOthers(notice, progress));
+    assert.ok(!isEventOpen(notice, progress));
 });
 
 test('of a long error, only the advice moves to the first line', () => {

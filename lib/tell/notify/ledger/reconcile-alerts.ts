@@ -2,14 +2,13 @@
 
 import { reminderInterval } from '../../../decide/alerts/reminders.ts';
 import { measuredIntervalMs } from '../../../decide/health/poll-rate.ts';
-import { isAboutMissingNode } from '../../../decide/nodes/recheck-after-return.ts';
 import { kindOf } from '../../../model/conditions.ts';
 import { inheritSent, sentOf } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { DAY_MS, formatDuration, formatMoment, formatSince } from '../../../util/units.ts';
 import { claimsOf } from '../facts/items.ts';
-import { createNotice, wordedAlert, type Alert, type AlertContent, type Notice } from '../facts/notices.ts';
+import { createNotice, wordedAlert, type Alert, type Notice } from '../facts/notices.ts';
 import { resolutionOf, type Present } from './resolved.ts';
 
 interface FoldInput extends Partial<Omit<Present, 'open'>> {
@@ -37,28 +36,8 @@ export function reconcileAlerts(
   readonly notices: readonly Notice[];
   readonly asking: readonly Notice[];
 } {
-  const {
-    up = new Set<string>(),
-    down = [],
-    movedAt = new Map<string, number>(),
-    hasNodeReturned = false,
-  } = given;
-  const present: Present = {
-    ...given,
-    up,
-    down,
-    movedAt,
-    hasNodeReturned,
-    open: needs.map(({ key }) => key),
-    atRisk: new Set(
-      needs.flatMap(({ key, about, container }) => {
-        const kind = kindOf(key);
-        // The daily check withdraws its warning once one of these names the cause.
-        if (kind === 'unsaved' || kind === 'uncopied') return container ?? [];
-        return kind === 'ahead' && !isAboutMissingNode(key) ? (about?.guests ?? []) : [];
-      }),
-    ),
-  };
+  const present: Present = { up: new Set(), down: [], movedAt: new Map(), ...given, open: needs };
+  const { up, down } = present;
   const ledger: State['needs'] = {};
   const notices: Notice[] = [];
   const asking: Notice[] = [];
@@ -174,16 +153,11 @@ function reminderOf(
 
 function alertNotice(
   key: string,
-  now: number,
+  at: number,
   urgency: Notice['urgency'],
-  {
-    container,
-    title,
-    text,
-    ...more
-  }: AlertContent & Pick<Notice, 'title' | 'about' | 'claims' | 'isDispensable'>,
+  content: Omit<Notice, 'key' | 'at' | 'topic' | 'urgency'>,
 ): Notice {
-  return { ...createNotice(now, 'needs-person', urgency, container, title, text), ...more, key };
+  return { key, at, topic: 'needs-person', urgency, ...content };
 }
 
 /**

@@ -6,7 +6,14 @@ import { sentOf, type Need } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
 import { listed } from '../../../util/text.ts';
 import { riskOf, type KnownAbout } from '../facts/catalogue.ts';
-import { failbackAdvice, needKeyOf, worded, type AlertContent, type Notice } from '../facts/notices.ts';
+import {
+  failbackAdvice,
+  needKeyOf,
+  worded,
+  type Alert,
+  type AlertContent,
+  type Notice,
+} from '../facts/notices.ts';
 
 export interface Present {
   /** The healthy guests, and the online nodes as `cluster/node`. */
@@ -16,7 +23,7 @@ export interface Present {
   /** When each guest was last failed over or back. */
   readonly movedAt: ReadonlyMap<string, number>;
   /** A node has just returned from a failover, which was reported. */
-  readonly hasNodeReturned: boolean;
+  readonly hasNodeReturned?: boolean;
   /** The node that has just returned, as `cluster/node`. */
   readonly returnedNode?: string | undefined;
   /** Whether a guest whose home is `cluster/node` is on another node. */
@@ -28,12 +35,10 @@ export interface Present {
   readonly hosts?: readonly string[];
   /** The other instance of a mutual pair may have warnings that this one does not know. */
   readonly hasPeer?: boolean | undefined;
-  /** The keys of the alerts that remain. */
-  readonly open: readonly string[];
+  /** The alerts that remain. */
+  readonly open: readonly Alert[];
   /** The guests with `mode: protect`. The daily check passes over all others. */
   readonly checked?: ReadonlySet<string>;
-  /** The guests of the remaining warnings about protection, unless a node's return is their all-clear. */
-  readonly atRisk?: ReadonlySet<string>;
 }
 
 /** What differs from the plain all-clear of the catalogue. */
@@ -98,7 +103,11 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
     again: () => (isUp ? {} : { about: { kind: 'container' } }),
     slow: () => null,
     uncopied: () =>
-      present.open.includes(`unsaved ${name}`) ? null : isUp ? { about: { kind: 'fixed' } } : {},
+      present.open.some((alert) => alert.key === `unsaved ${name}`)
+        ? null
+        : isUp
+          ? { about: { kind: 'fixed' } }
+          : {},
     jobs: () => ({ about: { endedBy } }),
     off: () => {
       const advice = present.hasGuestsAway?.(name) === true ? { next: failbackAdvice(`--node ${name}`) } : {};
@@ -124,7 +133,7 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
           text: `no longer checked: ${riskOf({ kind, guests: all, obstacle: name }) ?? reason}`,
         };
       // The last all-clear for these guests covers this one.
-      const remains = guests?.every((each) => present.atRisk?.has(each)) === true;
+      const remains = guests?.every((each) => present.open.flatMap(guestsAtRisk).includes(each)) === true;
       const about = { guests, obstacle: name, endedBy: remains ? 'warning' : undefined } as const;
       return { about, text: `no longer applies: ${riskOf({ kind, ...about }) ?? reason}` };
     },
@@ -132,6 +141,13 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
   };
   const ending = endings[kind];
   return ending === undefined ? {} : ending();
+}
+
+/** A node's return is the all-clear of some warnings. The daily check withdraws its own once another names the cause. */
+function guestsAtRisk({ key, about, container }: Alert): string[] {
+  const kind = kindOf(key);
+  if (kind === 'unsaved' || kind === 'uncopied') return container === null ? [] : [container];
+  return kind === 'ahead' && !isAboutMissingNode(key) ? (about?.guests ?? []) : [];
 }
 
 function nodeIsBack(name: string, need: Need): Ending {
@@ -145,13 +161,13 @@ function withWaitingGuests(ending: Ending, { about }: Need, { up, hasNodeReturne
   const guests = about?.kind === 'awaits-node' ? (about.guests ?? []).filter((name) => up.has(name)) : [];
   if (guests.length === 0 || ending.text !== undefined) return ending;
   // After a failover, the notice about the old copies already has the node's return as its title.
-  return ending.about?.kind === 'node-back' && hasNodeReturned
+  return ending.about?.kind === 'node-back' && hasNodeReturned === true
     ? { ...ending, about: { kind: 'up', guests }, text: `the cluster has quorum again, with ${about?.name}` }
     : { ...ending, text: `${listed(guests)} ${guests.length === 1 ? 'is' : 'are'} up again` };
 }
 
 function monitoringResumed(need: Need, present: Present): Ending {
-  const { up, movedAt, hasNodeReturned, offlineNodes = [], silentNodes = [] } = present;
+  const { up, movedAt, hasNodeReturned = false, offlineNodes = [], silentNodes = [] } = present;
   const { at: sentAt = 0, parts = [] } = sentOf(need) ?? {};
   const monitoring = { about: { state: 'ended' } } as const;
   if (silentNodes.length > 0)
@@ -178,5 +194,5 @@ function monitoringResumed(need: Need, present: Present): Ending {
 }
 
 function hasOpen({ open }: Present, kind: ConditionKind): boolean {
-  return open.some((key) => kindOf(key) === kind);
+  return open.some(({ key }) => kindOf(key) === kind);
 }

@@ -74,7 +74,10 @@ export function delayOf(own: readonly Notice[], all: readonly Notice[], now: num
 export function isEventOpen(notice: Notice, progress: Progress): boolean {
   const [{ at, container, about }, { state, now }, event] = [notice, progress, eventOf(notice)];
   const ageMs = Math.abs(now - at);
-  if (about?.kind === 'off' && !Object.hasOwn(state.needs, `off ${about.name}`)) return false;
+  // That alert waits only for the moves, and is sent with their result.
+  if (about?.kind === 'off' && event !== undefined) {
+    if (!Object.hasOwn(state.needs, `off ${about.name}`)) return false;
+  } else if (awaitsOthers(notice, progress)) return true;
   if (
     event === undefined ||
     ageMs >= (AFTER_MOVES.kinds.has(about?.kind) ? AFTER_MOVES.maxWaitMs : MAX_WAIT_MS[event])
@@ -108,11 +111,11 @@ export function isEventOpen(notice: Notice, progress: Progress): boolean {
  * Whether a warning or an all-clear waits for others. The polls of several nodes and the daily check find the effects of
  * one cause seconds apart. Without frequent polls, the next run would be too late.
  */
-export function awaitsOthers(notice: Notice, { state, now }: Progress): boolean {
-  const { topic, urgency, at, about } = notice;
-  // It waits for the moves instead, and is sent with their result.
-  if (about?.kind === 'off' && eventOf(notice) !== undefined) return false;
-  const isPolled = state.everyMs !== undefined && Math.abs(now - (state.lastRunAt ?? 0)) < 2 * MINUTE_MS;
+function awaitsOthers(
+  { topic, urgency, at, about }: Notice,
+  { state: { everyMs, lastRunAt }, now }: Progress,
+): boolean {
+  const isPolled = everyMs !== undefined && lastRunAt !== null && Math.abs(now - lastRunAt) < 2 * MINUTE_MS;
   const isCondition = topic === 'needs-person' && about?.kind !== 'request';
   return isPolled && isCondition && urgency !== 'urgent' && Math.abs(now - at) < STAGES_MS;
 }

@@ -27,7 +27,8 @@ import { isRationed, withSent } from './rationing.ts';
 
 /** A run has this long to send a message. After that another run may try. */
 const CLAIM_MS = 60_000;
-const RETRY_DELAYS_MS = [60_000, 120_000, 300_000];
+const RETRY_DELAYS_MS = [60_000, 120_000];
+const MAX_DELAY_MS = 300_000;
 /** Undelivered messages expire after this time. */
 const EXPIRY_MS = 3 * DAY_MS;
 /** Without its all-clear, a delivered alert would stand for good. */
@@ -82,18 +83,19 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
   const read = (): Outbox => file.read() ?? { version: 1, waiting: [], held: [], incidents: {}, known: [] };
   const change = <T>(mutate: (outbox: Outbox) => T): T =>
     withReentrantLock(dir, { clock }, (assertHeld) => {
-      const outbox = read();
-      const before = JSON.stringify(outbox);
-      const result = mutate(outbox);
-      if (JSON.stringify(outbox) !== before) file.write(outbox, assertHeld);
+      const { outbox, result, hasChanged } = attempt(mutate);
+      if (hasChanged) file.write(outbox, assertHeld);
       return result;
     });
-  /** Most runs change nothing, and need neither the lock nor a write. */
-  const wouldChange = (mutate: (outbox: Outbox) => unknown): boolean => {
+  const attempt = <T>(mutate: (outbox: Outbox) => T) => {
     const outbox = read();
     const before = JSON.stringify(outbox);
-    mutate(outbox);
-    return JSON.stringify(outbox) !== before;
+    return { outbox, result: mutate(outbox), hasChanged: JSON.stringify(outbox) !== before };
+  };
+  /** Most runs change nothing, and need neither the lock nor a write. */
+  const update = <T>(mutate: (outbox: Outbox) => T): T => {
+    const { result, hasChanged } = attempt(mutate);
+    return hasChanged ? change(mutate) : result;
   };
   const same = (a: OutboxEntry) => (b: OutboxEntry) => a.target === b.target && a.notice.key === b.notice.key;
 
@@ -102,21 +104,17 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
     exists: () => file.read() !== null,
     waiting: () => read().waiting,
     incidents: () => read().incidents,
-    review(findings, targets, progress) {
-      const correct = (outbox: Outbox): void => correctFutureTimes(outbox, clock.now());
-      if (wouldChange(correct)) change(correct);
-      if (findings.asking.length === 0 && Object.keys(read().incidents).length === 0) return;
-      const update = (outbox: Outbox): void => {
-        const present = progress();
+    review: (findings, targets, progress) =>
+      update((outbox) => {
+        correctFutureTimes(outbox, clock.now());
+        const present =
+          findings.asking.length + Object.keys(outbox.incidents).length > 0 ? progress() : undefined;
         if (present === undefined) return;
         applyFindings(outbox.incidents, findings, present);
         for (const target of targets)
           queueNews(outbox, target, present, (entry) => isDue(entry, undefined, present.now));
-      };
-      if (wouldChange(update)) change(update);
-    },
+      }),
     add(notices, targets, progress) {
-      if (notices.length === 0) return;
       // Each run offers the notices of the last day's journals again, which needs neither the lock nor a write.
       const { known } = read();
       if (notices.every(({ key }) => known.includes(key))) return;
@@ -126,22 +124,13 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
       const now = clock.now();
       const names = new Set(targets.map((target) => target.name));
       const isFree = (entry: OutboxEntry): boolean => isDue(entry, host, now);
-      const addNews = (outbox: Outbox, target: NotifyTarget): Progress | undefined => {
-        const present =
-          outbox.held.length + Object.keys(outbox.incidents).length > 0 ? progress?.() : undefined;
-        if (present !== undefined) queueNews(outbox, target, present, isFree);
-        return present;
-      };
-      if (
-        read().waiting.length === 0 &&
-        !wouldChange((outbox) => only.map((target) => addNews(outbox, target)))
-      )
-        return [];
-      return change((outbox) => {
+      return update((outbox) => {
         for (const list of ['waiting', 'held'] as const)
           outbox[list] = outbox[list].filter((entry) => names.has(entry.target));
+        const present =
+          outbox.held.length + Object.keys(outbox.incidents).length > 0 ? progress?.() : undefined;
         return only.flatMap((target) => {
-          const present = addNews(outbox, target);
+          if (present !== undefined) queueNews(outbox, target, present, isFree);
           const send = bundle(
             target,
             outbox.waiting.filter((entry) => entry.target === target.name && isFree(entry)),
@@ -178,7 +167,7 @@ export function openOutbox(dir: string, { clock }: { readonly clock: Clock }): O
           if (failure === null) return false;
           entry.failure = failure;
           Object.assign(entry, progress, mailedAt && { mailedAt: { ...entry.mailedAt, ...mailedAt } });
-          entry.notBefore = now + (RETRY_DELAYS_MS[entry.attempts] ?? RETRY_DELAYS_MS.at(-1) ?? 0);
+          entry.notBefore = now + (RETRY_DELAYS_MS[entry.attempts] ?? MAX_DELAY_MS);
           entry.attempts += 1;
           if (now - entry.notice.at < expiryOf(entry.notice)) return true;
           lost.push(entry);
@@ -211,7 +200,7 @@ function isDue(
   now: number,
 ): boolean {
   // A time beyond the longest retry delay was set before the clock was set back.
-  if (notBefore <= now || notBefore > now + (RETRY_DELAYS_MS.at(-1) ?? 0)) return true;
+  if (notBefore <= now || notBefore > now + MAX_DELAY_MS) return true;
   const isUnclaimed = notBefore > now + CLAIM_MS + MAX_CLOCK_SKEW_MS;
   return isUnclaimed && mailedAt === undefined && host !== undefined && !triedOn.includes(host);
 }
