@@ -263,11 +263,10 @@ export function createNotifier({
       const failed = failedEntries().filter(({ notice }) => notice.about?.since === undefined);
       const times = main
         .filter(({ topics }) => topics.includes('needs-person'))
-        .map(({ name }) =>
-          Math.min(...failed.flatMap(({ target, notice }) => (target === name ? notice.at : []))),
-        );
-      const since = Math.max(0, ...times);
-      return since === Infinity ? null : since;
+        .map(({ name }) => failed.flatMap(({ target, notice }) => (target === name ? notice.at : [])));
+      return times.some(({ length }) => length === 0)
+        ? null
+        : Math.max(0, ...times.map((all) => Math.min(...all)));
     },
     failures: () => [...new Set(failures.splice(0))],
   };

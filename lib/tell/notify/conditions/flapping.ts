@@ -31,7 +31,7 @@ export function withLastingOutages(alerts: readonly Alert[], state: State, now: 
     if (!down || verdict?.kind !== 'unhealthy' || flappingAlert(state, container) === undefined) continue;
     const [key, own] = [`down ${container}`, `container ${container}`] as const;
     // The failure of its node is news at once.
-    if (streak?.kind !== 'silent' && now - (downSince ?? now) < LASTING_MS) held.add(own);
+    if (streak?.kind !== 'silent' && (downSince === null || now - downSince < LASTING_MS)) held.add(own);
     else if (
       sentOf(state.needs[own]) === undefined &&
       !alerts.some((each) => each.key === key || each.key === own)

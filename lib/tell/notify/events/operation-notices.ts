@@ -82,7 +82,7 @@ const REPEAT_MOVE = 'repeat your command once the cause is gone';
 export function endedNotice(event: Ended, at: number): Notice | null {
   const { operation, of, container, status, text, next, remedies } = event;
   if (of !== 'failover' && of !== 'restart' && of !== 'start') return null;
-  const upForMs = event[INTERNAL]?.upForMs ?? 0;
+  const { upForMs } = event[INTERNAL] ?? {};
   const topic = of === 'failover' ? 'failover' : 'restart';
   return {
     ...createNotice(at, topic, urgencyOfEnd(event), container, aboutEnd(event), ''),
@@ -90,7 +90,7 @@ export function endedNotice(event: Ended, at: number): Notice | null {
     key: `${operation} ended`,
     claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
     // The guest was checked before the backup of its copy, during which its node may have failed.
-    ...(status === 'done' && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
+    ...(status === 'done' && upForMs !== undefined && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
     ...(status === 'cancelled' && aboutEnd(event).name === 'failover' ? { joins: 'return' } : {}),
     ...(status === 'cancelled' && event[INTERNAL]?.isPlanned === true ? { next: REPEAT_MOVE } : {}),
     ...(next === undefined ? {} : { next, remedies }),

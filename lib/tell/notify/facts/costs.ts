@@ -15,53 +15,70 @@ import {
 
 const VOLID_MAX = 300;
 
+type Figure = 'backupAt' | 'lostMs' | 'downMs' | 'failbackMs';
+type Having<K extends Figure> = About & Record<K, number>;
+
+function has<K extends Figure>(figure: K): (about: About) => about is Having<K> {
+  return (about): about is Having<K> => about[figure] !== undefined;
+}
+
+/** The facts in which the figure is known, the highest first. */
+function having<K extends Figure>(each: readonly About[], figure: K): Having<K>[] {
+  return each.filter(has(figure)).toSorted((a, b) => b[figure] - a[figure]);
+}
+
 /** `others`: the guests of the same node whose backups are not known yet. */
 export function failoverCost(each: readonly About[], now: number, others: readonly string[] = []): string {
-  const known = each.filter(({ backupAt }) => backupAt !== undefined);
-  const backupAt = Math.min(...known.map((about) => about.backupAt ?? now));
-  if (known.length === 0) {
+  const known = having(each, 'backupAt');
+  const backupAt = known.at(-1)?.backupAt;
+  if (backupAt === undefined) {
     if (each.some(({ obstacle, lostMs }) => obstacle !== undefined && lostMs === undefined))
       return 'No failover is possible now.';
     return guestsOf(each) === ''
       ? ''
       : 'The data loss of a failover is unknown, and reaches back to the last backup.';
   }
-  const whose = known.length < each.length + others.length ? ` of ${guestsOf(known)}` : '';
+  const whose =
+    known.length < each.length + others.length ? ` of ${guestsOf(each.filter(has('backupAt')))}` : '';
   const isUpTo = known.some(
-    (about) => about.isUpTo === true || !isClose(now - backupAt, now - (about.backupAt ?? now)),
+    (about) => about.isUpTo === true || !isClose(now - backupAt, now - about.backupAt),
   );
   return `A failover${whose} loses ${isUpTo ? 'at most ' : ''}the changes since ${timeOf(backupAt, now)} (${formatSpan(now - backupAt)} ago).`;
 }
 
 /** The loss that all guests share, which may be empty, and then a line for each guest. */
 export function arrivalLines(each: readonly About[], now: number): [string, ...string[]] {
-  const [worst] = each.toSorted((a, b) => (b.lostMs ?? -1) - (a.lostMs ?? -1));
+  const losses = having(each, 'lostMs').filter(({ lostMs }) => lostMs > 0);
+  const [worst] = losses;
   // A guest on a working node is backed up after its failure, which leaves no loss to state.
-  const isShared = each.every(({ lostMs = 0 }) => lostMs > 0 && isClose(worst?.lostMs ?? 0, lostMs));
+  const isShared =
+    worst !== undefined &&
+    losses.length === each.length &&
+    losses.every(({ lostMs }) => isClose(worst.lostMs, lostMs));
   const areApart = new Set(each.map(({ to }) => to)).size > 1;
   const lineOf = (about: About): string => {
-    const { copy, to, downMs, isUpTo, lostMs = 0 } = about;
+    const { copy, to, downMs, isUpTo } = about;
+    const loss = isShared ? undefined : losses.find((one) => one === about);
     const place = [copy, areApart && to !== undefined ? `on ${to}` : undefined].filter(Boolean).join(' ');
     const facts = [
       ...(place === '' ? [] : [`is now ${place}`]),
       ...(downMs === undefined
         ? []
         : [`was down for ${isUpTo === true ? 'up to ' : ''}${downtimeOf(downMs)}`]),
-      ...(isShared || lostMs === 0 ? [] : [`lacks the changes ${lostPeriod(about, now)}`]),
+      ...(loss === undefined ? [] : [`lacks the changes ${lostPeriod(loss, now)}`]),
     ];
     return facts.length === 0
       ? ''
       : `${guestsOf([about])} ${facts.join(', ').replace(/, (?=[^,]*$)/, ', and ')}.`;
   };
-  return [worst && isShared ? `The changes ${lostPeriod(worst, now)} are missing.` : '', ...each.map(lineOf)];
+  return [isShared ? `The changes ${lostPeriod(worst, now)} are missing.` : '', ...each.map(lineOf)];
 }
 
 /** One line for the guests that were down equally long. */
 export function downtimeLines(each: readonly About[], now: number): string[] {
-  const downtime = ({ downMs, downSince, isUpTo }: About): string =>
-    `${isUpTo === true ? 'up to ' : ''}${downtimeOf(downMs ?? 0)}${downSince === undefined ? '' : ` (from ${timeOf(downSince, now)})`}`;
-  const known = each.filter(({ downMs }) => downMs !== undefined);
-  return [...groupBy(known, downtime)].map(([text, group]) =>
+  const downtime = ({ downMs, downSince, isUpTo }: Having<'downMs'>): string =>
+    `${isUpTo === true ? 'up to ' : ''}${downtimeOf(downMs)}${downSince === undefined ? '' : ` (from ${timeOf(downSince, now)})`}`;
+  return [...groupBy(each.filter(has('downMs')), downtime)].map(([text, group]) =>
     group.length === each.length
       ? `Downtime: ${text}.`
       : `${guestsOf(group)} ${group.length > 1 ? 'were' : 'was'} down for ${text}.`,
@@ -70,12 +87,10 @@ export function downtimeLines(each: readonly About[], now: number): string[] {
 
 /** Names only the guest that takes longest. `failback` shows the time of each before it asks. */
 export function failbackCost(each: readonly About[]): string {
-  const [longest] = each.toSorted((a, b) => (b.failbackMs ?? -1) - (a.failbackMs ?? -1));
-  if (longest?.failbackMs === undefined) return '';
-  const rank =
-    each.length > 1 && each.every(({ failbackMs }) => failbackMs !== undefined)
-      ? ', which takes longest,'
-      : '';
+  const known = having(each, 'failbackMs');
+  const [longest] = known;
+  if (longest === undefined) return '';
+  const rank = each.length > 1 && known.length === each.length ? ', which takes longest,' : '';
   return `A failback stops ${guestsOf([longest])}${rank} for about ${formatRoughDuration(longest.failbackMs)}.`;
 }
 
@@ -127,7 +142,7 @@ function downtimeOf(ms: number): string {
   return formatDuration(ms < MINUTE_MS ? ms : Math.ceil(ms / MINUTE_MS) * MINUTE_MS);
 }
 
-function lostPeriod({ backupAt, lostMs = 0 }: About, now: number): string {
+function lostPeriod({ backupAt, lostMs }: Having<'lostMs'>, now: number): string {
   const span = formatSpan(lostMs);
   return backupAt === undefined ? `of the last ${span}` : `since ${timeOf(backupAt, now)} (${span})`;
 }

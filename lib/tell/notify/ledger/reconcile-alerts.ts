@@ -168,7 +168,8 @@ export function noticeOfGap(runs: readonly number[]): Notice[] {
   const [before, now] = runs.slice(-2);
   if (before === undefined || now === undefined) return [];
   const gapMs = now - before;
-  if (gapMs < Math.max(DAY_MS, 2 * (measuredIntervalMs(runs) ?? 0))) return [];
+  const usualMs = measuredIntervalMs(runs);
+  if (gapMs < DAY_MS || (usualMs !== null && gapMs < 2 * usualMs)) return [];
   const next = 'unless the gap was planned, find its cause with `proxwarden doctor`';
   const text = `no guest was monitored or protected for ${formatDuration(gapMs)}, between ${formatMoment(before, now)} and now`;
   return [{ ...createNotice(now, 'needs-person', 'warning', null, { kind: 'gap' }, text), next }];

@@ -20,7 +20,7 @@ export interface Present {
   readonly up: ReadonlySet<string>;
   /** The guests that are not healthy, although nobody has stopped them. */
   readonly down: readonly string[];
-  /** When each guest was last failed over or back. */
+  /** When each guest that has ever moved was last failed over or back. */
   readonly movedAt: ReadonlyMap<string, number>;
   /** A node has just returned from a failover, which was reported. */
   readonly hasNodeReturned?: boolean;
@@ -89,11 +89,9 @@ export function withDownGuests(notice: Notice, { containers }: State): Notice {
 }
 
 function endingOf({ kind, name, key }: Condition, need: Need, present: Present): Ending | null {
-  const { up, movedAt } = present;
   // An alert also ends when its guest is stopped manually, or its guest or node is removed from the inventory.
-  const isUp = up.has(name);
-  const hasMoved = (movedAt.get(name) ?? 0) > (sentOf(need)?.at ?? 0);
-  const endedBy = hasMoved ? 'failover' : undefined;
+  const isUp = present.up.has(name);
+  const endedBy = movedSince(need, present).includes(name) ? 'failover' : undefined;
   const isFixed = need.isAboutCopies === true || need.about?.kind === 'unprotected';
   const guest = (): Ending => (isUp ? { about: { kind: isFixed ? 'fixed' : 'up', endedBy } } : {});
   const endings: Partial<Record<ConditionKind, () => Ending | null>> = {
@@ -150,10 +148,14 @@ function guestsAtRisk({ key, about, container }: Alert): string[] {
   return kind === 'ahead' && !isAboutMissingNode(key) ? (about?.guests ?? []) : [];
 }
 
+/** The guests that have moved since the alert was sent. */
+function movedSince(need: Need, { movedAt }: Present): string[] {
+  const sent = sentOf(need);
+  return [...movedAt].flatMap(([name, at]) => (sent !== undefined && at > sent.at ? name : []));
+}
+
 function nodeIsBack(name: string, need: Need): Ending {
-  return {
-    about: { kind: 'node-back', name, absentAt: sentOf(need)?.at, state: undefined },
-  };
+  return { about: { kind: 'node-back', name, absentAt: sentOf(need)?.at, state: undefined } };
 }
 
 /** An alarm about guests that could not start without quorum ends with their names. */
@@ -167,8 +169,8 @@ function withWaitingGuests(ending: Ending, { about }: Need, { up, hasNodeReturne
 }
 
 function monitoringResumed(need: Need, present: Present): Ending {
-  const { up, movedAt, hasNodeReturned = false, offlineNodes = [], silentNodes = [] } = present;
-  const { at: sentAt = 0, parts = [] } = sentOf(need) ?? {};
+  const { up, hasNodeReturned = false, offlineNodes = [], silentNodes = [] } = present;
+  const { parts = [] } = sentOf(need) ?? {};
   const monitoring = { about: { state: 'ended' } } as const;
   if (silentNodes.length > 0)
     return {
@@ -177,7 +179,7 @@ function monitoringResumed(need: Need, present: Present): Ending {
       next: `run \`systemctl restart pveproxy pvedaemon\` on ${listed(silentNodes)}`,
     };
   // The last of two nodes has regained quorum for a failover, and the other one is still down.
-  if ((offlineNodes.length > 0 || !hasNodeReturned) && [...movedAt.values()].some((at) => at > sentAt))
+  if ((offlineNodes.length > 0 || !hasNodeReturned) && movedSince(need, present).length > 0)
     return { about: { state: 'ended', endedBy: 'failover' } };
   const { kind, name } = need.about ?? {};
   const named = [...up].find((one) => one.endsWith(`/${name}`));

@@ -4,6 +4,7 @@ import { poweredOffTime } from '../../../decide/nodes/switched-off.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import { kindOf } from '../../../model/conditions.ts';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
+import { isLater } from '../../../model/state/clock-skew.ts';
 import type { GuestState, State } from '../../../model/state/state.ts';
 import { storedDecision } from '../../../model/state/told.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
@@ -102,7 +103,9 @@ export function isEventOpen(notice: Notice, progress: Progress): boolean {
         ageMs < returnStagesMs(state, container) ||
         // Another host may be handling the next old copy on that node.
         progress.running.some(({ kind }) => kind === 'reconcile') ||
-        onNode.some(([name, record]) => hasNodeAgain(state, record, at) && isRecovering(state, name, record))
+        onNode.some(
+          ([name, record]) => hasNodeAgain(state, record, at, now) && isRecovering(state, name, record),
+        )
       );
   }
 }
@@ -140,18 +143,17 @@ function isRecovering(state: State, name: string, { down, verdict, streak }: Gue
 }
 
 /** Whether the guest's node has been seen online around `at` or since. */
-function hasNodeAgain({ lastSeenOnline }: State, { current }: GuestState, at: number): boolean {
-  return current !== null && (lastSeenOnline[nodeKey(current)] ?? 0) > at - STAGES_MS;
+function hasNodeAgain({ lastSeenOnline }: State, { current }: GuestState, at: number, now: number): boolean {
+  return current !== null && isLater(lastSeenOnline[nodeKey(current)], at - STAGES_MS, now);
 }
 
 /** The next run alerts that the node stays powered off. */
 function isFenceUnreported(state: State): boolean {
   return (
     state.lastRunAt !== null &&
-    Object.keys(state.fenced).some(
-      (place) =>
-        poweredOffTime(state, place, state.lastSeenOnline[place] ?? 0) !== null &&
-        !Object.hasOwn(state.needs, `off ${place}`),
+    Object.entries(state.lastSeenOnline).some(
+      ([place, seenAt]) =>
+        poweredOffTime(state, place, seenAt) !== null && !Object.hasOwn(state.needs, `off ${place}`),
     )
   );
 }

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { kindOf } from '../../../model/conditions.ts';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import { idOf } from '../../../model/owner-step.ts';
+import { isLater } from '../../../model/state/clock-skew.ts';
 import { getOwn, groupBy } from '../../../util/lists.ts';
 import { HOUR_MS } from '../../../util/units.ts';
 import { isFlapping } from '../conditions/flapping.ts';
@@ -199,7 +200,7 @@ function releasedAsides(
   const heldSince = (notice: Notice): number =>
     Math.min(
       notice.at,
-      ...guestsOf(notice).map((guest) => getOwn(state.containers, guest)?.lastHealthyAt ?? now),
+      ...guestsOf(notice).flatMap((guest) => getOwn(state.containers, guest)?.lastHealthyAt ?? []),
     );
   const isOverdue = (notice: Notice): boolean =>
     notice.urgency === 'warning' &&
@@ -208,10 +209,13 @@ function releasedAsides(
   // The daily check pauses during an operation, so what it has found may have ended long ago.
   const isStale = (notice: Notice): boolean =>
     kindOf(needKeyOf(notice) ?? '') === 'ahead' &&
-    guestsOf(notice).some((guest) => {
-      const movedAt = getOwn(state.containers, guest)?.lastFailoverAt ?? 0;
-      return movedAt > (state.ahead?.at ?? 0) && now - movedAt < HOLD_MS;
-    });
+    guestsOf(notice).some((guest) =>
+      isLater(
+        getOwn(state.containers, guest)?.lastFailoverAt,
+        Math.max(now - HOLD_MS, state.ahead?.at ?? notice.at),
+        now,
+      ),
+    );
   const isOver = (notice: Notice): boolean =>
     !isStale(notice) &&
     guestsOf(notice).every(
