@@ -182,17 +182,16 @@ function monitoringResumed(need: Need, present: Present): Ending {
   if ((offlineNodes.length > 0 || !hasNodeReturned) && movedSince(need, present).length > 0)
     return { about: { state: 'ended', endedBy: 'failover' } };
   const { kind, name } = need.about ?? {};
-  const named = [...up].find((one) => one.endsWith(`/${name}`));
-  const place =
-    parts.find((part) => part.includes('/') && up.has(part)) ?? (kind === 'unreachable' ? named : undefined);
+  const place = parts.find((part) => part.includes('/') && up.has(part));
   if (place !== undefined) return nodeIsBack(place, need);
-  const quorum = kind === 'no-quorum' && named !== undefined ? ({ kind, name } as const) : {};
+  const isUp = [...up].some((one) => one.endsWith(`/${name}`));
   const lackedQuorum = kind === 'no-quorum' || parts.some((part) => part.includes('/'));
   if (offlineNodes.length > 0)
     return lackedQuorum
       ? { about: { kind: 'without-node', name: listed(offlineNodes), state: 'ended' } }
       : { ...monitoring, text: `still offline: ${listed(offlineNodes)}` };
-  return { about: quorum };
+  if (isUp && kind === 'unreachable') return { about: { name, absentAt: sentOf(need)?.at } };
+  return isUp && kind === 'no-quorum' ? { about: { kind, name } } : {};
 }
 
 function hasOpen({ open }: Present, kind: ConditionKind): boolean {

@@ -35,7 +35,7 @@ const LATE_MS = 5 * MINUTE_MS;
 
 /** The event whose other notices this one waits for. A reminder waits for nothing. */
 export function eventOf(notice: Notice): Event | undefined {
-  const { topic, urgency, container, about, seenAt, next } = notice;
+  const { topic, urgency, container, about, seenAt } = notice;
   const { kind, name, state, since } = about ?? {};
   const condition = kindOf(needKeyOf(notice) ?? '');
   // The nodes that rejoin their cluster pass on their alerts at the same time.
@@ -47,12 +47,12 @@ export function eventOf(notice: Notice): Event | undefined {
   if (kind === 'cancelled' && topic === 'failover') return name === 'failover' ? 'return' : 'move';
   if (kind === 'request') return about?.hasResponded === true ? 'return' : undefined;
   if (topic === 'failover' && about?.to !== undefined)
-    return seenAt !== undefined && (urgency !== 'info' || next !== undefined) ? 'backups' : 'move';
+    return seenAt !== undefined && urgency !== 'info' ? 'backups' : 'move';
   if (kind === 'up' || kind === 'fixed' || kind === 'up-again' || kind === 'unverified')
     return container === null ? 'return' : 'recovery';
   if (urgency === 'info') {
     if (condition === 'no-spare-vote') return 'return';
-    return condition === 'sight' || topic === 'returned' ? 'recovery' : undefined;
+    return condition === 'sight' ? 'recovery' : undefined;
   }
   if (condition === 'container' || (topic === 'down' && kind !== 'still-down')) return 'outage';
   if (condition === 'off' || condition === 'reset') return 'move';

@@ -6,7 +6,7 @@ import type { State } from '../../../model/state/state.ts';
 import { TOLD } from '../../../model/state/told.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { isFlapping } from '../conditions/flapping.ts';
-import { nodeIn, worded, type Notice } from '../facts/notices.ts';
+import { worded, type Notice } from '../facts/notices.ts';
 import { isProgram } from '../incidents/incident.ts';
 import { unlessChoiceIsOpen } from '../wording/action-required.ts';
 
@@ -42,22 +42,23 @@ export function attemptOf({ key, topic, container, about, text }: Notice): strin
   return `${container} ${about.downSince} ${about.kind === 'failover-started' ? 'started' : `called off: ${text}`}`;
 }
 
-/** A failover that ends long after its guest was reported up needs a second all-clear only for a step. */
-function repeatsArrival({ key, about, next }: Notice, known: readonly string[]): boolean {
-  const isResult = about?.to !== undefined && key.endsWith(' ended') && next === undefined;
+/** A failover that ends long after its guest was reported up needs a second all-clear only for a warning with a step. */
+function repeatsArrival({ key, urgency, about, next }: Notice, known: readonly string[]): boolean {
+  const isResult =
+    about?.to !== undefined && key.endsWith(' ended') && (urgency === 'info' || next === undefined);
   return isResult && known.includes(key.replace(/ended$/, 'answers'));
 }
 
-/** The node whose return the notice reports. */
-export function returnedNode({ about }: Notice): string | undefined {
-  return about?.kind === 'node-back' ? nodeIn(about) : undefined;
-}
-
-/** What remains of the notice of a node's return, given that another one was sent at `sentAt`. */
-export function afterReturn(notice: Notice, sentAt: number, { containers }: State): Notice | null {
+/** What remains of a notice, given that the return of its node was last reported at `sentAt`. */
+export function afterReturn(
+  notice: Notice,
+  sentAt: number | undefined,
+  { containers }: State,
+): Notice | null {
   const { about, container, next, at } = notice;
-  const absentAt = about?.absentAt ?? getOwn(containers, container ?? '')?.lastFailoverAt;
-  if (absentAt == null || sentAt < absentAt || sentAt > at) return notice;
+  const movedAt = about?.kind === 'node-back' ? getOwn(containers, container ?? '')?.lastFailoverAt : null;
+  const absentAt = about?.absentAt ?? movedAt;
+  if (absentAt == null || sentAt === undefined || sentAt < absentAt || sentAt > at) return notice;
   return container === null || (about?.copy ?? next) === undefined
     ? null
     : { ...notice, ...worded(container, { ...about, kind: 'old-copy-kept', guests: undefined }) };

@@ -8,7 +8,7 @@ import { isLater } from '../../../model/state/clock-skew.ts';
 import { getOwn, groupBy } from '../../../util/lists.ts';
 import { HOUR_MS } from '../../../util/units.ts';
 import { isFlapping } from '../conditions/flapping.ts';
-import { asOf, HOLD_MS, needKeyOf, Notice, withNeed } from '../facts/notices.ts';
+import { asOf, HOLD_MS, needKeyOf, nodeIn, Notice, withNeed } from '../facts/notices.ts';
 import type { Progress } from '../facts/progress.ts';
 import {
   applyNotice,
@@ -20,7 +20,7 @@ import {
   readsIncidents,
 } from '../incidents/incident.ts';
 import { compare, newsOf } from '../incidents/news.ts';
-import { afterReturn, attemptOf, isCovered, returnedNode } from './covered.ts';
+import { afterReturn, attemptOf, isCovered } from './covered.ts';
 import { SentTitles } from './rationing.ts';
 
 /** The queue limit per target. Beyond it the oldest messages are dropped, the least urgent first. */
@@ -91,23 +91,29 @@ export function addNotices(
       if (!readsIncidents(target) || role === 'own' || role === 'end') outbox.waiting.push(entry);
       else if (role === 'aside') outbox.held.push(entry);
     }
-    const node = returnedNode(notice);
-    if (node !== undefined) outbox.returns = { ...outbox.returns, [node]: notice.at };
+    if (notice.about?.kind === 'node-back')
+      outbox.returns = { ...outbox.returns, [nodeIn(notice.about)]: notice.at };
   }
   outbox.known.splice(0, Math.max(0, outbox.known.length - MAX_KEYS));
   for (const { name } of targets)
     for (const list of ['waiting', 'held'] as const) outbox[list] = withoutTooMany(outbox[list], name);
 }
 
-/** A program gets every event. The notices of one return share a message as long as that is queued. */
+/** A program gets every event. The notices of one failover or return share a message as long as that is queued. */
 function newsFor(outbox: Outbox, target: NotifyTarget, notice: Notice, { state }: Progress): Notice | null {
-  if (isProgram(target)) return notice;
-  if (isCovered(notice, target, state, outbox.known)) return null;
-  const node = returnedNode(notice);
-  const sentAt = getOwn(outbox.returns ?? {}, node ?? '');
-  const isWaiting = (each: OutboxEntry): boolean =>
-    each.target === target.name && returnedNode(each.notice) === node;
-  return sentAt === undefined || outbox.waiting.some(isWaiting) ? notice : afterReturn(notice, sentAt, state);
+  const node = nodeIn(notice.about);
+  const isOfSameEvent = ({ container, about }: Notice): boolean =>
+    notice.topic === 'failover'
+      ? container === notice.container
+      : about?.kind === 'node-back' && nodeIn(about) === node;
+  if (
+    isProgram(target) ||
+    outbox.waiting.some((each) => each.target === target.name && isOfSameEvent(each.notice))
+  )
+    return notice;
+  return isCovered(notice, target, state, outbox.known)
+    ? null
+    : afterReturn(notice, getOwn(outbox.returns ?? {}, node), state);
 }
 
 /** Removes the held notice about the same condition. */
