@@ -8,6 +8,7 @@ import { Claim } from '../../../model/items.ts';
 import { OwnerStep } from '../../../model/owner-step.ts';
 import { StoredRemedies } from '../../../model/remedy.ts';
 import type { Need } from '../../../model/state/need.ts';
+import type { State } from '../../../model/state/state.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import { titleOf, type KnownAbout } from './catalogue.ts';
 import { claimsOf } from './items.ts';
@@ -109,6 +110,13 @@ export function withNeed(notice: Notice, need: Need): Notice {
 export function asOf(notice: Notice, at: number): Notice {
   const condition = needKeyOf(notice);
   return { ...notice, at, key: condition === undefined ? notice.key : `${condition} ${at}` };
+}
+
+export function hasOpenChoice({ needs }: State, guest: string | null): boolean {
+  return Object.values(needs).some(
+    ({ container, about, dormant }) =>
+      container === guest && about?.kind === 'two-versions' && dormant !== true,
+  );
 }
 
 /** Some notices name a node with its cluster. */

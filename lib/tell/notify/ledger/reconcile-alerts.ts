@@ -96,7 +96,7 @@ function reconcileOpenAlert(
     replacesDown: _replacesDown,
     action,
     follows,
-    joins,
+    joins: _joins,
     ...stored
   } = { ...alert, ...wordedAlert(given) };
   const { parts, isUnknown, fingerprint: _, isAboutCopies: _copies, ...content } = stored;

@@ -2,7 +2,7 @@
 
 import { poweredOffTime } from '../../../decide/nodes/switched-off.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
-import { kindOf } from '../../../model/conditions.ts';
+import { kindOf, type ConditionKind } from '../../../model/conditions.ts';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import { isLater } from '../../../model/state/clock-skew.ts';
 import type { GuestState, State } from '../../../model/state/state.ts';
@@ -22,6 +22,9 @@ const MAX_WAIT_MS = {
   return: 300_000,
 } as const;
 type Event = keyof typeof MAX_WAIT_MS;
+type ByCondition = Partial<Record<ConditionKind, Event>>;
+const OF_ALERTS: ByCondition = { container: 'outage', off: 'move', reset: 'move', disarmed: 'return' };
+const OF_ALL_CLEARS: ByCondition = { sight: 'recovery', 'no-spare-vote': 'return' };
 /**
  * These wait until all moves have ended. An operator who has ordered the moves needs one message, and the advice to power
  * a fenced node on would cancel its failovers.
@@ -37,7 +40,6 @@ const LATE_MS = 5 * MINUTE_MS;
 export function eventOf(notice: Notice): Event | undefined {
   const { topic, urgency, container, about, seenAt } = notice;
   const { kind, name, state, since } = about ?? {};
-  const condition = kindOf(needKeyOf(notice) ?? '');
   // The nodes that rejoin their cluster pass on their alerts at the same time.
   if (state === 'past' && seenAt !== undefined) return 'return';
   if (since !== undefined) return undefined;
@@ -50,13 +52,9 @@ export function eventOf(notice: Notice): Event | undefined {
     return seenAt !== undefined && urgency !== 'info' ? 'backups' : 'move';
   if (kind === 'up' || kind === 'fixed' || kind === 'up-again' || kind === 'unverified')
     return container === null ? 'return' : 'recovery';
-  if (urgency === 'info') {
-    if (condition === 'no-spare-vote') return 'return';
-    return condition === 'sight' ? 'recovery' : undefined;
-  }
-  if (condition === 'container' || (topic === 'down' && kind !== 'still-down')) return 'outage';
-  if (condition === 'off' || condition === 'reset') return 'move';
-  return condition === 'disarmed' ? 'return' : undefined;
+  if (topic === 'down') return kind === 'still-down' ? undefined : 'outage';
+  const condition = kindOf(needKeyOf(notice) ?? '');
+  return condition && (urgency === 'info' ? OF_ALL_CLEARS : OF_ALERTS)[condition];
 }
 
 /** How late a message is about `own`, which are some of `all` its notices; 0: it has only waited for the rest of its event. */

@@ -6,9 +6,8 @@ import type { State } from '../../../model/state/state.ts';
 import { TOLD } from '../../../model/state/told.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { isFlapping } from '../conditions/flapping.ts';
-import { worded, type Notice } from '../facts/notices.ts';
+import { hasOpenChoice, worded, type Notice } from '../facts/notices.ts';
 import { isProgram } from '../incidents/incident.ts';
-import { unlessChoiceIsOpen } from '../wording/action-required.ts';
 
 /** A program gets every event. `known`: the keys of earlier notices. */
 export function isCovered(
@@ -33,7 +32,8 @@ function coveringTopic(notice: Notice, state: State, known: readonly string[]): 
   const alert = state.needs[kind === 'paused' ? kind : `${kind} ${container ?? name}`];
   if (topic === 'brake' && about?.state === 'ended' && sentOf(alert) !== undefined) return 'needs-person';
   if (endedBy === 'warning' || isFlapping(notice, state)) return 'needs-person';
-  return unlessChoiceIsOpen(notice, () => state).follows;
+  // A guest gets no all-clear while the operator must choose between two versions of it.
+  return topic === 'up' && hasOpenChoice(state, container) ? 'needs-person' : notice.follows;
 }
 
 /** Equal for the starts of an outage's failovers, and for its attempts that were cancelled alike. */
