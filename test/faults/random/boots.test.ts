@@ -16,10 +16,10 @@ import { leftInSilence, waitingGuests } from './boots/never-worse.ts';
 /** In houses without extras, a power cut undoes the record of a copy's start, the end of its restore, and its start. */
 const PLAIN = [1_584_915_640, 292_482_173, 1_885_674_008];
 /**
- * In 3, 16 and 22, the alert cannot get out. In 21, a second vote gives an outdated node its quorum. In the last one,
- * outdated configs prevail.
+ * In 3, 16 and 22, the alert cannot get out. In 21, a second vote gives an outdated node its quorum. In the next one,
+ * both nodes of a pair have a guest that waits. In the last one, outdated configs prevail.
  */
-const SAMPLE = [1, 2, 3, 4, 5, 6, 16, 21, 22, 1_785_863_260];
+const SAMPLE = [1, 2, 3, 4, 5, 6, 16, 21, 22, 33_899_174, 1_785_863_260];
 
 /** Seconds from the return of the power; null: the machine stays off until the end. */
 const delay = fc.constantFrom(0, 0, 20, 60, 130, 240, 420, null);

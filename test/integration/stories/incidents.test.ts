@@ -135,7 +135,7 @@ story(
     const received = play.listen();
     await play.run('maintenance web --for 15m');
     await play.minutes(25);
-    assert.deepEqual(titlesOf(received()), ['web is in maintenance', 'web is out of maintenance']);
+    assert.deepEqual(titlesOf(received()), ['web is in maintenance (+1)', 'web is out of maintenance (+1)']);
     for (const each of received()) assert.match(stepOf(each), /systemctl status pveproxy/);
   },
 );

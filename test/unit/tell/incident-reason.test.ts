@@ -53,7 +53,8 @@ const IDLE: Standing = {
   asking: undefined,
   operation: undefined,
   dueAt: undefined,
-  answeredAt: 0,
+  answeredAt: undefined,
+  isStepComing: false,
   unseenSince: undefined,
   isRetrying: false,
   isOutOfSight: false,
@@ -67,6 +68,14 @@ const ANNOUNCED = {
 
 const CASES = [
   ['a failure is reported at once', undefined, { unseenSince: NOW }, 'first', CAUSE],
+  ['that of a blocked guest waits for its step', undefined, { isStepComing: true }, 'soon', CAUSE],
+  [
+    'a step that does not come ends that wait',
+    undefined,
+    { isStepComing: true },
+    'first',
+    { cause: notice('down', 3) },
+  ],
   ['a failure is news after a doubt', asked(MOUNT, 5), {}, 'first', CAUSE],
   ['it is no news after the alert about its node', asked(NODE, 5), {}, null, CAUSE],
   ['it is once that node has returned', asked(NODE, 5), {}, 'first', CAUSE, true],

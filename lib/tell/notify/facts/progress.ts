@@ -35,3 +35,16 @@ export function hasLostNode({ verdict, streak, failures }: GuestState): boolean 
 export function progressText(op: Operation): string {
   return `its ${operationLabel(op)} is at the step "${stepLabel(op.steps.at(-1)?.name ?? 'starting')}"`;
 }
+
+/** The time of an event; absent: it has never happened. */
+type Time = number | null | undefined;
+
+/** What has never happened is after nothing, and before everything else. */
+export function isAfter(time: Time, other: Time): boolean {
+  return time != null && (other == null || time > other);
+}
+
+export function latest(...times: readonly Time[]): number | undefined {
+  const known = times.filter((time) => time != null);
+  return known.length === 0 ? undefined : Math.max(...known);
+}

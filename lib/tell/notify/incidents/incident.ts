@@ -8,13 +8,14 @@ import type { State } from '../../../model/state/state.ts';
 import { getOwn } from '../../../util/lists.ts';
 import type { Kind } from '../facts/catalogue.ts';
 import { needKeyOf, Notice } from '../facts/notices.ts';
+import { isAfter } from '../facts/progress.ts';
 
 /** The last message about an outage that has reached one target. */
 const Sent = z.object({
   at: z.number(),
   /** Absent: it has asked for nothing. */
   step: OwnerStep.optional(),
-  /** The text of the step, unless that is dangerous without the rest of its message. */
+  /** The text of a harmless step, which is repeated during a retry, when no notice has it. */
   next: z.string().optional(),
   /** Without a step: until when it holds (invariant 17). */
   until: z.number().optional(),
@@ -86,6 +87,8 @@ export function roleOf(notice: Notice): Role {
   // A node or a cluster that is out of sight is news beyond the guests that its alert names.
   if (conditionOf(needKeyOf(notice) ?? '')?.kind === 'sight') return 'own';
   if (step !== undefined) return 'condition';
+  // A finding without advice adds nothing to the outage that its title repeats.
+  if (kind === 'down' && notice.next === undefined) return 'aside';
   if (OWN.has(kind) || state === 'resolved' || state === 'ended') return 'own';
   return urgency === 'urgent' && since === undefined ? 'own' : 'aside';
 }
@@ -132,9 +135,11 @@ export function applyNotice(incidents: Incidents, notice: Notice, state: State):
   if (notice.isAnswer === true)
     for (const [guest, incident] of Object.entries(incidents))
       if (isCoveredBy(notice, guest, state)) incident.answeredAt = at;
-  // Any alert about the guest renews the time in the state, which must not pass for a step that was sent elsewhere.
-  const own = getOwn(incidents, notice.container ?? '');
-  if (own !== undefined && OF_OUTAGES.has(kindOf(needKeyOf(notice) ?? ''))) own.alertedAt = at;
+  // Any alert renews the time in the state, which must not pass for a message of another outbox.
+  const condition = kindOf(needKeyOf(notice) ?? '');
+  for (const [guest, incident] of Object.entries(incidents))
+    if (condition === 'sight' || (guest === notice.container && OF_OUTAGES.has(condition)))
+      incident.alertedAt = at;
   if (role === 'end') {
     for (const guest of guests) delete incidents[guest];
     return role;
@@ -144,7 +149,7 @@ export function applyNotice(incidents: Incidents, notice: Notice, state: State):
     if (role === 'cause') return true;
     const { down = false, lastHealthyAt } = getOwn(state.containers, guest) ?? {};
     // The reminder of an urgent alert gives way only to another step.
-    if (role === 'aside' && notice.urgency === 'urgent')
+    if (role === 'aside' && notice.urgency === 'urgent' && notice.about?.since !== undefined)
       return getOwn(incidents, guest)?.asking !== undefined;
     if (role === 'aside') return Object.hasOwn(incidents, guest) || (down && !isHealthy(state, guest));
     // The all-clear is about to follow, and outdates the end of an automatic attempt.
@@ -152,13 +157,13 @@ export function applyNotice(incidents: Incidents, notice: Notice, state: State):
       return role === 'event' && notice.isAnswer !== true && Object.hasOwn(incidents, guest);
     if (role !== 'event') return step !== undefined;
     // The journals of an interrupted run may report an earlier outage.
-    return at >= (lastHealthyAt ?? 0) && (down || Object.hasOwn(incidents, guest));
+    return !isAfter(lastHealthyAt, at) && (down || Object.hasOwn(incidents, guest));
   };
   if (guests.length === 0 || !guests.every(isInOutage)) return 'own';
   for (const guest of guests) {
     const incident = (incidents[guest] ??= { sent: {} });
     if (role === 'cause') incident.cause = notice;
-    else if (role === 'event' && at >= (incident.event?.at ?? 0)) incident.event = notice;
+    else if (role === 'event' && !isAfter(incident.event?.at, at)) incident.event = notice;
     else if (step !== undefined && needKeyOf(notice) !== undefined) {
       incident.alertedAt = at;
       if (notice.about?.since !== undefined || step.risksData === true) incident.remindedAt = at;

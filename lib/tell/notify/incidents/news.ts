@@ -1,22 +1,23 @@
 /** Derives a target's next message from an incident, and records what a delivered message has said. Pure. */
 
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
-import { idOf } from '../../../model/owner-step.ts';
+import { asksNothingNew, idOf } from '../../../model/owner-step.ts';
 import { sentOf } from '../../../model/state/need.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { claimsOf } from '../facts/items.ts';
 import { asOf, createNotice, HOLD_MS, needKeyOf, withNeed, type Notice } from '../facts/notices.ts';
-import { progressText, type Progress } from '../facts/progress.ts';
+import { isAfter, latest, progressText, type Progress } from '../facts/progress.ts';
 import {
   guestsOf,
   isHealthy,
+  isProgram,
   readsIncidents,
   roleOf,
   type Incident,
   type Incidents,
   type Sent,
 } from './incident.ts';
-import { announcementOf, reasonToSend, stillApplies, type Comparison } from './reason.ts';
+import { announcementOf, reasonToSend, STEP_GAP_MS, stillApplies, type Comparison } from './reason.ts';
 import { standingOf } from './standing.ts';
 
 const GIVEN_MAX = 20;
@@ -35,7 +36,7 @@ export function compare(
     incident: readsIncidents(target) ? incident : { ...incident, cause: undefined, event: undefined },
     standing: readsIncidents(target) || !hasEvent ? standing : { ...standing, asking: undefined },
     last,
-    hasNodeReturned: (getOwn(progress.state.lastSeenOnline, last?.step?.node ?? '') ?? 0) > (last?.at ?? 0),
+    hasNodeReturned: isAfter(getOwn(progress.state.lastSeenOnline, last?.step?.node ?? ''), last?.at),
     now: progress.now,
   };
 }
@@ -45,26 +46,29 @@ export function compare(
  * than an upgrade.
  */
 function sentElsewhere(
-  { sent, alertedAt = 0 }: Incident,
+  { sent, alertedAt }: Incident,
   guest: string,
   { name }: NotifyTarget,
   { state: { needs, containers } }: Progress,
 ): Sent | undefined {
   const { firstFailureAt, lastHealthyAt } = getOwn(containers, guest) ?? {};
-  const knownAt = Math.max(alertedAt, getOwn(sent, name)?.at ?? 0, lastHealthyAt ?? 0);
+  const knownAt = latest(alertedAt, getOwn(sent, name)?.at, lastHealthyAt);
   const alerts = ['sight', `container ${guest}`, `down ${guest}`].flatMap((key): Sent[] => {
     const need = getOwn(needs, key);
-    const { at = 0, parts } = sentOf(need) ?? {};
-    if (need === undefined || at <= knownAt) return [];
+    const { at, parts } = sentOf(need) ?? {};
+    if (need === undefined || at === undefined || !isAfter(at, knownAt)) return [];
     const claims = claimsOf({ key, parts, about: need.about }, 'present');
     const node = claims.find(({ condition }) => condition === 'node-down')?.subject ?? undefined;
     if (key === 'sight') {
       // The alert may have been about a failed node, and have another step by now.
       const isSame = need.step !== undefined && need.step.node === node;
       const step = isSame ? need.step : { cause: key, parts: [key], node, hasCommand: true };
-      return guestsOf({ ...need, claims }).includes(guest) ? [{ at, step, given: [] }] : [];
+      // One that does not name the guest has still buried its step.
+      const isNewest =
+        guestsOf({ ...need, claims }).includes(guest) || getOwn(sent, name)?.step !== undefined;
+      return isNewest ? [{ at, step, given: [] }] : [];
     }
-    return need.step !== undefined && at >= (firstFailureAt ?? Infinity)
+    return need.step !== undefined && firstFailureAt != null && at >= firstFailureAt
       ? [{ at, step: need.step, given: [] }]
       : [];
   });
@@ -95,12 +99,57 @@ export function newsOf(
     reason === 'first' ? event : reason === 'overdue' ? undefined : announcementOf(incident, last);
   if (update !== undefined) return [{ ...update, follows: undefined }];
   const text = standing.operation?.steps[0] === undefined ? '' : progressText(standing.operation);
-  return [
-    {
-      ...createNotice(now, 'down', 'warning', guest, { kind: 'still-down' }, text),
-      claims: [{ condition: 'guest-down', subject: guest, state: 'present' }],
-    },
-  ];
+  return [stillDown(guest, text, now)];
+}
+
+function stillDown(guest: string, text: string, now: number): Notice {
+  return {
+    ...createNotice(now, 'down', 'warning', guest, { kind: 'still-down' }, text),
+    claims: [{ condition: 'guest-down', subject: guest, state: 'present' }],
+  };
+}
+
+/** The open steps that a message with these notices would bury. A step that the target knows is no new alarm. */
+export function buriedSteps(
+  notices: readonly Notice[],
+  incidents: Incidents,
+  target: NotifyTarget,
+  progress: Progress,
+): Notice[] {
+  const { state, now } = progress;
+  if (!repeatsSteps(target) || notices.some(({ about }) => about?.kind === 'request')) return [];
+  const updated = new Set(notices.filter(isUpdate).flatMap(guestsOf));
+  const steps = Object.entries(incidents).flatMap(([guest, incident]): Notice[] => {
+    const comparison = compare(incident, guest, target, progress);
+    const { last, standing, hasNodeReturned } = comparison;
+    const { asking, operation, dueAt, unseenSince } = standing;
+    if (updated.has(guest) || isHealthy(state, guest)) return [];
+    if (asking?.step === undefined || unseenSince !== undefined)
+      return last?.next !== undefined && stillApplies(last, comparison)
+        ? [{ ...stillDown(guest, '', now), step: last.step, next: last.next }]
+        : [];
+    const { step, next, remedies, text } = asking;
+    // The return of the node, or its failover, has answered the question.
+    if (step.node !== undefined && (hasNodeReturned || (operation ?? dueAt) !== undefined)) return [];
+    const key = needKeyOf(asking);
+    const need = getOwn(state.needs, key ?? '');
+    if (key !== undefined && (need === undefined || need.dormant === true)) return [];
+    const notice = stepNotice(asking, comparison, false, progress);
+    const isNews = last?.step === undefined || !asksNothingNew(step, last.step);
+    if (isNews && !standing.isPaused) return [notice];
+    return [
+      {
+        ...(key === undefined ? { ...stillDown(guest, text, now), step, next, remedies } : notice),
+        urgency: 'warning',
+      },
+    ];
+  });
+  // The guests of one alert share its notice.
+  return [...new Map(steps.map((notice) => [notice.key, notice])).values()];
+}
+
+export function repeatsSteps(target: NotifyTarget): boolean {
+  return !isProgram(target) && target.topics.includes('needs-person');
 }
 
 function stepNotice(
@@ -123,7 +172,7 @@ function stepNotice(
       },
     };
   // The title names what has failed since the last message.
-  if (event?.about?.kind !== 'failed' || event.at <= (last?.at ?? Infinity) || about?.kind !== 'down')
+  if (event?.about?.kind !== 'failed' || last === undefined || event.at <= last.at || about?.kind !== 'down')
     return notice;
   return { ...notice, title: event.title, about: event.about };
 }
@@ -147,8 +196,7 @@ export function recordMessage(
     const incident = (incidents[guest] ??= { sent: {} });
     const comparison = compare(incident, guest, target, progress);
     const [{ last, standing }, notice] = [comparison, said.get(guest)];
-    // A message about something else quotes a step that still applies. So it withdraws one that it neither quotes
-    // nor offers as a button.
+    // A message withdraws a step that it neither repeats nor offers as a button.
     const withdraws =
       last?.step !== undefined &&
       standing.asking === undefined &&
@@ -158,12 +206,12 @@ export function recordMessage(
       if (last !== undefined && other !== undefined) incident.sent[target.name] = { ...last, other };
       continue;
     }
-    const given = last === undefined || standing.answeredAt > last.at ? [] : last.given;
+    const given = last === undefined || isAfter(standing.answeredAt, last.at) ? [] : last.given;
     const { step, next, remedies = [], about } = notice ?? {};
     const id = idOf(step) ?? '';
     incident.sent[target.name] =
       step === undefined
-        ? { at: now, until: Math.max(now + HOLD_MS, about?.dueAt ?? 0), given, other }
+        ? { at: now, until: latest(now + HOLD_MS, about?.dueAt), given, other }
         : {
             at: now,
             step,
@@ -183,48 +231,32 @@ function isUpdate(notice: Notice): boolean {
 /** By guest: until when its last message holds that has asked for nothing. */
 export function promisedTimes(incidents: Incidents): Record<string, number> {
   return Object.fromEntries(
-    Object.entries(incidents).map(([guest, { sent }]) => [
-      guest,
-      Math.max(0, ...Object.values(sent).map(({ until = 0 }) => until)),
-    ]),
-  );
-}
-
-/**
- * By guest: the step that a message with these notices quotes in place of the stored alert. Null: none, because that alert
- * may be outdated.
- */
-export function quotedSteps(
-  incidents: Incidents,
-  target: NotifyTarget,
-  notices: readonly Notice[],
-  progress: Progress,
-): Map<string, Sent | null> {
-  const updated = new Set(notices.filter(isUpdate).flatMap(guestsOf));
-  return new Map(
-    Object.entries(incidents).flatMap(([guest, incident]): [string, Sent | null][] => {
-      const comparison = compare(incident, guest, target, progress);
-      const { last, standing } = comparison;
-      const hasCondition = standing.asking !== undefined && roleOf(standing.asking) !== 'event';
-      // The stored alerts are quoted only for a guest without an operation.
-      if ((hasCondition && standing.operation === undefined) || isHealthy(progress.state, guest)) return [];
-      if (last !== undefined && stillApplies(last, comparison) && !updated.has(guest)) return [[guest, last]];
-      return standing.unseenSince === undefined ? [] : [[guest, null]];
+    Object.entries(incidents).flatMap(([guest, { sent }]) => {
+      const until = latest(...Object.values(sent).map((each) => each.until));
+      return until === undefined ? [] : [[guest, until]];
     }),
   );
 }
 
-/** Whether a queued notice waits for the next step of an incident, since it would quote one that may be outdated. */
+/** Whether a queued notice waits. It would repeat a step that is about to change, or add its own to one just sent. */
 export function awaitsStep(
   notice: Notice,
   incidents: Incidents,
   target: NotifyTarget,
   progress: Progress,
 ): boolean {
-  if (notice.urgency === 'urgent' || notice.next !== undefined || notice.about?.kind === 'request')
-    return false;
-  const soon = Object.entries(incidents).flatMap(([guest, incident]) =>
-    reasonToSend(compare(incident, guest, target, progress)) === 'soon' ? guest : [],
-  );
-  return soon.length > 0 && guestsOf(notice).every((guest) => soon.includes(guest));
+  const { urgency, about, step, next } = notice;
+  if (urgency === 'urgent' || about?.kind === 'request' || step !== undefined) return false;
+  return Object.entries(incidents).some(([guest, incident]) => {
+    const comparison = compare(incident, guest, target, progress);
+    const { last, standing, now } = comparison;
+    // The news of a guest that is up waits for no other guest.
+    if (next === undefined)
+      return (
+        reasonToSend(comparison) === 'soon' &&
+        guestsOf(notice).every((each) => Object.hasOwn(incidents, each))
+      );
+    const isJustSent = last !== undefined && Math.abs(now - last.at) <= STEP_GAP_MS;
+    return repeatsSteps(target) && standing.mayWait && isJustSent && stillApplies(last, comparison);
+  });
 }

@@ -3,6 +3,7 @@
 import { asksNothingNew, idOf, type OwnerStep } from '../../../model/owner-step.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import { HOLD_MS, needKeyOf, type Notice } from '../facts/notices.ts';
+import { isAfter } from '../facts/progress.ts';
 import type { Incident, Sent } from './incident.ts';
 import type { Standing } from './standing.ts';
 
@@ -42,7 +43,9 @@ export interface Comparison {
 export function reasonToSend(comparison: Comparison): Reason | 'soon' | null {
   const { incident, standing, last, now } = comparison;
   const { asking, unseenSince, mayWait } = standing;
-  if (incident.cause !== undefined && isCauseNews(incident.cause, comparison)) return 'first';
+  const { cause } = incident;
+  if (cause !== undefined && isCauseNews(cause, comparison))
+    return mayWait && standing.isStepComing && now - cause.at < SETTLE_MS ? 'soon' : 'first';
   // The next poll may have a better step than the failed operation, or none.
   if (mayWait && unseenSince !== undefined && now - unseenSince < SETTLE_MS) return 'soon';
   if (last === undefined) return (asking ?? incident.event) === undefined ? null : 'first';
@@ -55,7 +58,7 @@ export function reasonToSend(comparison: Comparison): Reason | 'soon' | null {
 function isCauseNews({ at }: Notice, { standing, last, hasNodeReturned, now }: Comparison): boolean {
   if (last === undefined) return true;
   const { asking, operation, dueAt, answeredAt } = standing;
-  const isKnown = (last.step?.node !== undefined && !hasNodeReturned) || now - answeredAt < HOLD_MS;
+  const isKnown = (last.step?.node !== undefined && !hasNodeReturned) || isAfter(answeredAt, now - HOLD_MS);
   return at > last.at && now - at < SETTLE_MS && !isKnown && (asking ?? operation ?? dueAt) === undefined;
 }
 
@@ -63,20 +66,21 @@ function reasonForStep(
   asking: Notice,
   step: OwnerStep,
   last: Sent,
-  { incident: { remindedAt = 0 }, standing: { answeredAt, isPaused, mayWait, operation }, now }: Comparison,
+  { incident: { remindedAt }, standing: { answeredAt, isPaused, mayWait, operation }, now }: Comparison,
 ): Reason | 'soon' | null {
-  const isWithin = (ms: number, since: number): boolean => mayWait && Math.abs(now - since) <= ms;
-  const askedAt = last.other?.at ?? (last.step === undefined ? -Infinity : last.at);
+  const isWithin = (ms: number, since: number | undefined): boolean =>
+    mayWait && since !== undefined && Math.abs(now - since) <= ms;
+  const askedAt = last.other?.at ?? (last.step && last.at);
   const afterGap = (reason: Reason): Reason | 'soon' => (isWithin(STEP_GAP_MS, askedAt) ? 'soon' : reason);
   const isNewNode = step.node !== undefined && step.node !== (last.step?.node ?? last.other?.node);
   if (last.step === undefined) return isNewNode || step.risksData === true ? 'step' : afterGap('step');
   if (isNewNode) return 'node';
-  if (remindedAt > last.at) return step.risksData === true ? 'reminder' : afterGap('reminder');
+  if (isAfter(remindedAt, last.at)) return step.risksData === true ? 'reminder' : afterGap('reminder');
   if (step.risksData === true && !asksNothingNew(step, last.step)) return 'step';
   // The owner's own pause is no news.
   if (isPaused) return null;
   // A failed node keeps its alert while the failover that the owner has confirmed is running.
-  if (answeredAt > last.at && operation === undefined) return afterGap('step');
+  if (isAfter(answeredAt, last.at) && operation === undefined) return afterGap('step');
   if (asksNothingNew(step, last.step)) return null;
   // Each return of an earlier step must last three times as long as the one before: 3, 9, 27 minutes and so on.
   const returns = last.given.length - new Set(last.given).size;
@@ -90,6 +94,8 @@ function reasonForPromise(last: Sent, comparison: Comparison): Reason | null {
   const { incident, standing, hasNodeReturned, now } = comparison;
   const { operation, dueAt, answeredAt, isOutOfSight, isRetrying } = standing;
   if (operation === undefined && dueAt === undefined) return null;
+  // The answer to the owner's last action holds as long as any message.
+  const answerEnd = answeredAt !== undefined && answeredAt > last.at ? answeredAt + HOLD_MS : undefined;
   const begunAt = operation?.createdAt ?? now;
   if (last.step !== undefined) {
     if (stillApplies(last, comparison)) return null;
@@ -97,18 +103,15 @@ function reasonForPromise(last: Sent, comparison: Comparison): Reason | null {
     if (isRetrying && now - begunAt < MINUTE_MS) return null;
     if (announcementOf(incident, last) !== undefined) return 'withdrawn';
     // The owner knows what their own command does, and the all-clear of a short recovery is soon enough.
-    const from = answeredAt > last.at && !hasNodeReturned ? answeredAt + HOLD_MS : begunAt + SETTLE_MS;
+    const from = answerEnd !== undefined && !hasNodeReturned ? answerEnd : begunAt + SETTLE_MS;
     return now >= from && !isOutOfSight ? 'withdrawn' : null;
   }
-  const { until = 0 } = last;
-  // The answer to the owner's last action holds as long as any message.
-  if (now < answeredAt + HOLD_MS && answeredAt > last.at) return null;
-  if ((dueAt ?? 0) > Math.max(until + TOLERANCE_MS, now)) return 'postponed';
+  const { until = last.at } = last;
+  if (isAfter(answerEnd, now)) return null;
+  if (isAfter(dueAt, Math.max(until + TOLERANCE_MS, now))) return 'postponed';
   // The end of the recovery is awaited, but only briefly if the last message has named no time.
-  const endAt = Math.min(
-    (dueAt ?? 0) + TOLERANCE_MS,
-    until > last.at + HOLD_MS ? Infinity : until + SETTLE_MS,
-  );
+  const expectedAt = dueAt === undefined ? until : dueAt + TOLERANCE_MS;
+  const endAt = until > last.at + HOLD_MS ? expectedAt : Math.min(expectedAt, until + SETTLE_MS);
   // The intervals double, so that a slow restore of many hours causes few messages.
   const earliest = Math.max(until, endAt, 2 * last.at - begunAt);
   return now >= earliest && !isOutOfSight ? 'overdue' : null;
@@ -117,12 +120,12 @@ function reasonForPromise(last: Sent, comparison: Comparison): Reason | null {
 /** Whether the owner still has to take the last step, although no condition may have it at the moment. */
 export function stillApplies(last: Sent, { standing, hasNodeReturned }: Comparison): boolean {
   const { asking, answeredAt, isRetrying } = standing;
-  if (last.step === undefined || answeredAt > last.at) return false;
+  if (last.step === undefined || isAfter(answeredAt, last.at)) return false;
   return asking !== undefined || (isRetrying && !hasNodeReturned);
 }
 
 /** The times of a long recovery, if they are newer than the last message. */
 export function announcementOf({ event }: Incident, last: Sent | undefined): Notice | undefined {
   const isAnnouncement = event?.about?.kind === 'failover-started' && event.about.dueAt !== undefined;
-  return isAnnouncement && event.at > (last?.at ?? 0) ? event : undefined;
+  return isAnnouncement && isAfter(event.at, last?.at) ? event : undefined;
 }

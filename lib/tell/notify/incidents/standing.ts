@@ -7,10 +7,11 @@ import { kindOf } from '../../../model/conditions.ts';
 import type { Operation } from '../../../model/operation.ts';
 import { idOf } from '../../../model/owner-step.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
+import { storedDecision } from '../../../model/state/told.ts';
 import { getOwn, groupBy } from '../../../util/lists.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import { needKeyOf, type Notice } from '../facts/notices.ts';
-import type { Progress } from '../facts/progress.ts';
+import { isAfter, latest, type Progress } from '../facts/progress.ts';
 import { guestsOf, type Incident, type Incidents } from './incident.ts';
 
 /** With longer gaps between runs, nothing waits for the next one. */
@@ -24,9 +25,11 @@ export interface Standing {
   readonly operation: Operation | undefined;
   readonly dueAt: number | undefined;
   /** When the owner last acted, which uses up the steps from before. */
-  readonly answeredAt: number;
+  readonly answeredAt: number | undefined;
   /** When an operation or the owner last changed something, if no poll has seen the result yet. */
   readonly unseenSince: number | undefined;
+  /** A run has found the guest blocked, and raises the condition with its step when it ends. */
+  readonly isStepComing: boolean;
   /** A recovery of this kind has failed in this outage, so the start of another does not show that an obstacle is gone. */
   readonly isRetrying: boolean;
   readonly isPaused: boolean;
@@ -38,56 +41,47 @@ export interface Standing {
 
 export function standingOf(incident: Incident, guest: string, progress: Progress): Standing {
   const { state, running } = progress;
-  const { event, asking, polledAt = 0 } = incident;
+  const { event, asking, polledAt } = incident;
   const { undone, lastHealthyAt } = getOwn(state.containers, guest) ?? {};
   const operation = running.find(({ container, kind }) => container === guest && RECOVERIES.has(kind));
   const dueAt = expectedArrivals(running, state).get(guest);
-  const [answeredAt, changedAt] = [
-    answerTime(incident, guest, progress),
-    changeTime(incident, guest, progress),
-  ];
-  const isSeen = polledAt >= changedAt;
+  const { answeredAt, changedAt } = timesOf(incident, guest, progress);
+  const intervalMs = measuredIntervalMs(state.recentRuns);
+  const isSeen = !isAfter(changedAt, polledAt);
   const isIdle = operation === undefined && dueAt === undefined;
   const isInPlace = operation !== undefined && operation.kind !== 'failover';
-  const failure = isIdle && event?.step !== undefined && event.at >= answeredAt ? event : undefined;
+  const failure = isIdle && event?.step !== undefined && !isAfter(answeredAt, event.at) ? event : undefined;
   return {
     asking: (isSeen ? asking : undefined) ?? failure,
     operation,
     dueAt,
     answeredAt,
     unseenSince: isSeen || !isIdle ? undefined : changedAt,
-    isRetrying: (undone?.at ?? 0) > (lastHealthyAt ?? 0) || (isInPlace && event !== undefined),
+    isStepComing: polledAt === undefined && storedDecision(state.told, guest)?.kind === 'blocked',
+    isRetrying: isAfter(undone?.at, lastHealthyAt) || (isInPlace && event !== undefined),
     isOutOfSight: state.needs['sight']?.toldAt != null && state.needs['sight'].dormant !== true,
     isPaused: state.paused !== null,
-    mayWait: (measuredIntervalMs(state.recentRuns) ?? Infinity) <= RARE_RUNS_MS,
+    mayWait: intervalMs !== null && intervalMs <= RARE_RUNS_MS,
   };
 }
 
-function answerTime({ answeredAt = 0 }: Incident, guest: string, { state, running, now }: Progress): number {
+/** When the owner last acted, and when they or an operation last changed something. */
+function timesOf({ answeredAt, event, asking }: Incident, guest: string, { state, running, now }: Progress) {
   const { current = null, ackedAt } = getOwn(state.containers, guest) ?? {};
-  // An operation continues in a pause or a maintenance, and so does what it waits for.
-  const isUnaffected = running.some(
-    ({ container, createdAt }) => container === guest && createdAt < answeredAt,
-  );
-  return latest(now, [
-    isUnaffected ? 0 : answeredAt,
+  const own = running.filter(({ container }) => container === guest);
+  const answers = [
+    // An operation continues in a pause or a maintenance, and so does what it waits for.
+    own.some(({ createdAt }) => isAfter(answeredAt, createdAt)) ? null : answeredAt,
     ackedAt,
-    current === null ? 0 : getOwn(state.fenceConfirmed, nodeKey(current))?.at,
-    ...running.map((op) => (op.container === guest && op.action?.mode === 'by-hand' ? op.createdAt : 0)),
-  ]);
-}
-
-function changeTime(incident: Incident, guest: string, progress: Progress): number {
-  return latest(progress.now, [
-    answerTime(incident, guest, progress),
-    incident.event?.at,
-    ...progress.running.map(({ container, createdAt }) => (container === guest ? createdAt : 0)),
-  ]);
-}
-
-/** A time in the future dates from before the clock was set back, and no poll could follow it. */
-function latest(now: number, times: readonly (number | undefined)[]): number {
-  return Math.max(0, ...times.map((at = 0) => (at > now + MAX_CLOCK_SKEW_MS ? 0 : at)));
+    ...[current && nodeKey(current), asking?.step?.node].map(
+      (node) => getOwn(state.fenceConfirmed, node ?? '')?.at,
+    ),
+    ...own.flatMap(({ action, createdAt }) => (action?.mode === 'by-hand' ? createdAt : [])),
+  ];
+  const changes = [...answers, event?.at, ...own.map(({ createdAt }) => createdAt)];
+  // A time in the future dates from before the clock was set back, and no poll could follow it.
+  const isPast = (at: number | null | undefined): boolean => !isAfter(at, now + MAX_CLOCK_SKEW_MS);
+  return { answeredAt: latest(...answers.filter(isPast)), changedAt: latest(...changes.filter(isPast)) };
 }
 
 /** What a full poll has found. */
@@ -127,9 +121,9 @@ export function applyFindings(incidents: Incidents, findings: Findings, progress
   for (const guest of new Set([...Object.keys(incidents), ...found.keys()])) {
     const incident = (incidents[guest] ??= { sent: {} });
     const seenAt = findings.concluded.includes(guest) ? progress.now : findings.readAt;
-    const changedAt = changeTime(incident, guest, progress);
-    if (seenAt < changedAt) continue;
-    if ((incident.polledAt ?? -1) < changedAt) incident.polledAt = seenAt;
+    const { changedAt } = timesOf(incident, guest, progress);
+    if (isAfter(changedAt, seenAt)) continue;
+    if (incident.polledAt === undefined || isAfter(changedAt, incident.polledAt)) incident.polledAt = seenAt;
     const [before, notice] = [incident.asking, found.get(guest)?.[0]?.notice];
     const isSame =
       before && notice && idOf(before.step) === idOf(notice.step) && rankOf(before) === rankOf(notice);

@@ -3,7 +3,7 @@
 import { currentSlowness } from '../../../decide/health/slow.ts';
 import { isEndedByReturn } from '../../../decide/nodes/recheck-after-return.ts';
 import { expectedArrivals } from '../../../decide/times/forecast.ts';
-import { nodeKey, nodeOfHost, parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { nodeOfHost, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { conditionOf, kindOf } from '../../../model/conditions.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
@@ -24,10 +24,11 @@ import { failedRunKey } from '../conditions/failed-run-alert.ts';
 import { errorStateReason } from '../conditions/guest-alerts.ts';
 import { claimsOf, itemsOf } from '../facts/items.ts';
 import { worded, type Notice } from '../facts/notices.ts';
-import type { Progress } from '../facts/progress.ts';
-import type { Incidents } from '../incidents/incident.ts';
-import { quotedSteps } from '../incidents/news.ts';
+import { isAfter, type Progress } from '../facts/progress.ts';
+import { isHealthy, type Incidents } from '../incidents/incident.ts';
+import { buriedSteps, repeatsSteps } from '../incidents/news.ts';
 import type { OpenAlert } from './compose.ts';
+import { withOutlook } from './outlook.ts';
 
 /** `since`: epoch ms. */
 export type RequiredAction = GuestMessage & {
@@ -63,8 +64,8 @@ export function requiredActions(
   for (const [name, { down, verdict }] of Object.entries(containers))
     if (down && verdict?.kind === 'healthy') known.add(name);
   // Alerts are as old as the last run. A failover since then has ended those about its guest, and changed the cluster.
-  const moved = Object.keys(containers).filter(
-    (name) => (containers[name]?.lastFailoverAt ?? 0) > (lastRunAt ?? 0),
+  const moved = Object.keys(containers).filter((name) =>
+    isAfter(containers[name]?.lastFailoverAt, lastRunAt),
   );
   const hasEnded = (key: string, container: string | null, guests: readonly string[] = []): boolean => {
     if (container !== null) return moved.includes(container);
@@ -74,7 +75,7 @@ export function requiredActions(
     const hasChanged = (name: string): boolean =>
       containers[name]?.down === true ||
       busy.has(name) ||
-      (containers[name]?.lastFailoverAt ?? 0) > (ahead?.at ?? Infinity);
+      (ahead != null && isAfter(containers[name]?.lastFailoverAt, ahead.at));
     if (key === 'ahead target' && guests.length > 0 && guests.every(hasChanged)) return true;
     // `doctor` has seen the repair.
     if (kindOf(key) === 'ahead' && ahead?.found.every((found) => `ahead ${found.key}` !== key) === true)
@@ -148,81 +149,57 @@ export function withOpenSteps(
   progress: Progress,
 ): { readonly notices: readonly Notice[]; readonly open: readonly OpenAlert[] } {
   const { state, running } = progress;
-  const busy = [...running.map(({ container }) => container), ...expectedArrivals(running, state).keys()];
+  const moving = [...running.map(({ container }) => container), ...expectedArrivals(running, state).keys()];
+  const down = Object.keys(incidents).filter((guest) => repeatsSteps(target) && !isHealthy(state, guest));
+  const repeated = buriedSteps(notices, incidents, target, progress).map((each) =>
+    withOutlook(each, progress),
+  );
   return {
-    notices,
-    open: openAlerts(state, new Set(busy), quotedSteps(incidents, target, notices, progress)),
+    notices: [...notices, ...repeated].map(withFailoverStep),
+    open: openAlerts(state, new Set([...moving, ...down])),
   };
 }
 
-/** The sent alerts that are known to still require action. `quoted`: as incidents/news.ts returns it. */
-export function openAlerts(
-  state: State,
-  moving: ReadonlySet<string>,
-  quoted: ReadonlyMap<string, { readonly next?: string | undefined } | null> = new Map(),
-): OpenAlert[] {
-  const busy = new Set([...moving, ...quoted.keys()]);
-  const hasChanged = (name: string): boolean =>
-    moving.has(name) || (state.containers[name]?.lastFailoverAt ?? 0) > (state.ahead?.at ?? Infinity);
-  const sent = Object.entries(state.needs)
-    .filter(
-      ([key, { toldAt, dormant, isUnknown, about, next, parts = [] }]) =>
-        toldAt !== null &&
-        dormant !== true &&
-        (isUnknown !== true || kindOf(key) !== 'ahead') &&
-        // The daily check has seen these guests before their recovery.
-        !(kindOf(key) === 'ahead' && about?.guests?.every(hasChanged) === true) &&
-        // Powering a node on would cancel its failovers.
-        !(kindOf(key) === 'off' && busy.size > 0) &&
-        // The guests of a stand-alone node have their own alerts.
-        !(about?.kind === 'unreachable' && next === undefined) &&
-        // The operator has answered the alert about a node whose guests are being recovered.
-        !(kindOf(key) === 'sight' && [...(about?.guests ?? []), ...parts].some((name) => busy.has(name))),
-    )
-    .map(([key, need]) => [key, { ...need, title: sentTitle(need) }] as const);
-  const elsewhere = sent.flatMap(([key, { title, next }]) =>
-    conditionOf(key)?.inStatus === 'own-line' && next !== undefined && !hasBeenLifted(state, key)
-      ? [{ title, next }]
-      : [],
+/** The failover from a node also confirms that it is off, so a message needs no second command for that. */
+function withFailoverStep(notice: Notice, _: number, all: readonly Notice[]): Notice {
+  const failover = all.find(({ remedies }) =>
+    remedies?.some(({ kind, subject }) => kind === 'fail-over' && subject === notice.action?.place),
   );
-  const needs = Object.fromEntries(sent);
-  const atTop = groupMessages(
-    requiredActions({ ...state, needs }, busy).map((action) =>
-      withoutReplacedStep(action, { ...state, needs }),
-    ),
-  );
-  // A choice is safe only beside the statement of what each version has.
-  const isHarmless = ({ container, remedies = [] }: RequiredAction): boolean =>
-    remedies.length === 0 && !hasOpenChoice(state, container);
-  return [
-    ...[...quoted].flatMap(([guest, last]) =>
-      last === null ? [] : { title: worded(guest, { kind: 'still-down' }).title, next: last.next },
-    ),
-    ...atTop.map((group) => ({
-      title: groupHeadline(group),
-      next: group.all.every(isHarmless) ? nextSteps(group.all)[0] : undefined,
-    })),
-    ...elsewhere,
-    ...leftDown(
-      state,
-      new Set([...busy, ...atTop.flatMap(({ all }) => all.flatMap(({ container }) => container ?? []))]),
-    ),
-  ];
+  return notice.about?.kind === 'awaits-confirmation' && failover !== undefined
+    ? { ...notice, next: failover.next, remedies: failover.remedies }
+    : notice;
 }
 
-/**
- * The alert of an error state may have another step than `ack`, such as a way back. That is safe only beside its
- * reasons, so it is not quoted. An error that is newer than the last run has no alert yet.
- */
-function withoutReplacedStep(
-  action: RequiredAction,
-  { containers, needs, lastRunAt }: State,
-): RequiredAction {
-  const error = containers[action.container ?? '']?.error;
-  const { next = action.next } = needs[`container ${action.container}`] ?? {};
-  return error == null || error.at > (lastRunAt ?? 0) || next === action.next
-    ? action
-    : { ...action, next: undefined };
+/** The sent alerts that are known to still require action. `busy`: the guests that an operation or an incident covers. */
+function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[] {
+  const hasChanged = (name: string): boolean =>
+    busy.has(name) ||
+    (state.ahead != null && isAfter(state.containers[name]?.lastFailoverAt, state.ahead.at));
+  const actions = requiredActions(state, busy);
+  const sent = Object.entries(state.needs).flatMap(([key, need]) => {
+    const { toldAt, dormant, isUnknown, container, about, title, next, parts = [] } = need;
+    const { kind, inStatus } = conditionOf(key) ?? {};
+    const isListed =
+      inStatus === 'top'
+        ? actions.some(
+            (action) => action.container === container && (container !== null || action.title === title),
+          )
+        : next !== undefined && !hasBeenLifted(state, key);
+    const isOutdated =
+      // The daily check has seen these guests before their recovery.
+      (kind === 'ahead' && (isUnknown === true || about?.guests?.every(hasChanged) === true)) ||
+      // Powering a node on would cancel its failovers.
+      (kind === 'off' && busy.size > 0) ||
+      // The guests of a stand-alone node have their own alerts.
+      (about?.kind === 'unreachable' && next === undefined) ||
+      (kind === 'sight' && [...(about?.guests ?? []), ...parts].some((name) => busy.has(name)));
+    if (toldAt === null || dormant === true || !isListed || isOutdated) return [];
+    // A dangerous step, a choice or the way out of an outage is safe only beside its reasons.
+    const isHarmless =
+      need.remedies === undefined && need.step === undefined && !hasOpenChoice(state, container);
+    return { ...need, ...(about && worded(container, about)), next: isHarmless ? next : undefined };
+  });
+  return groupMessages(sent).map((group) => ({ title: groupHeadline(group), next: nextSteps(group.all)[0] }));
 }
 
 function hasOpenChoice({ needs }: State, guest: string | null): boolean {
@@ -240,25 +217,13 @@ export function unlessChoiceIsOpen(notice: Notice, readState: () => State | unde
     : notice;
 }
 
-/** The alarm of a lone node ends with its quorum, a moment before a guest that stays on the failed node has its own. */
-function leftDown({ needs, containers, silent }: State, handled: ReadonlySet<string>): OpenAlert[] {
-  const guests = (needs['sight']?.about?.guests ?? []).filter((name) => {
-    const { current = null, stoppedByHand } = containers[name] ?? {};
-    return !handled.has(name) && current !== null && nodeKey(current) in silent && stoppedByHand === null;
-  });
-  return guests.length === 0 ? [] : [{ title: worded(null, { kind: 'still-down', guests }).title }];
-}
-
-/** The title that the operator has seen. */
-function sentTitle({ container, about, title }: Need): string {
-  return about === undefined ? title : worded(container, about).title;
-}
-
 /** The alert of a pause or a maintenance stays until the next run. */
 function hasBeenLifted({ paused, maintenance, containers, lastRunAt }: State, key: string): boolean {
   // This alert outlasts its cause, so that it is not sent again each night.
   if (kindOf(key) === 'slow')
-    return currentSlowness(containers[conditionOf(key)?.name ?? ''], lastRunAt ?? 0) === undefined;
+    return (
+      lastRunAt === null || currentSlowness(containers[conditionOf(key)?.name ?? ''], lastRunAt) === undefined
+    );
   const { kind, name = '' } = conditionOf(key) ?? {};
   return kind === 'paused' ? paused === null : kind === 'maintenance' && !Object.hasOwn(maintenance, name);
 }

@@ -11,7 +11,7 @@ import { listed } from '../../../util/text.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import { EARLIER } from '../facts/catalogue.ts';
 import { needKeyOf, withNeed, type Notice } from '../facts/notices.ts';
-import type { Progress } from '../facts/progress.ts';
+import { isAfter, type Progress } from '../facts/progress.ts';
 import { withOutlook } from './outlook.ts';
 
 /**
@@ -23,13 +23,13 @@ export function atDelivery(notices: readonly Notice[], present: Progress): Notic
     .filter((notice) => !notices.some((other) => supersedes(other, notice)))
     .map((notice) => {
       const { lastRunAt, lastSeenOnline } = present.state;
-      const past = asPast(notice, (place) => (lastSeenOnline[place] ?? 0) <= notice.at);
+      const past = asPast(notice, (place) => !isAfter(lastSeenOnline[place], notice.at));
       if (isAnswered(notice, present)) return past;
       if (isOvertakenByReturn(notice, present))
         return notice.about?.kind === 'request'
           ? withoutAdvice(notice)
           : { ...withoutAdvice(notice), title: notice.title, about: notice.about };
-      const current = isAlert(notice) && (lastRunAt ?? 0) > notice.at ? refresh(notice, present) : notice;
+      const current = isAlert(notice) && isAfter(lastRunAt, notice.at) ? refresh(notice, present) : notice;
       return current === null ? past : withOutlook(withCurrentJobStep(current, present), present);
     })
     .map((notice) => withoutFalseEnds(notice, present));
@@ -119,9 +119,8 @@ function isOvertakenByReturn(
   const current = getOwn(state.containers, container ?? '')?.current;
   const places = [...remedies.map(({ subject }) => subject), ...(current == null ? [] : [nodeKey(current)])];
   // The return may also be what has cancelled it.
-  return places.some(
-    (place) =>
-      (getOwn(state.lastSeenOnline, place) ?? 0) > (Object.hasOwn(state.silent, place) ? at : at - MINUTE_MS),
+  return places.some((place) =>
+    isAfter(getOwn(state.lastSeenOnline, place), Object.hasOwn(state.silent, place) ? at : at - MINUTE_MS),
   );
 }
 
@@ -141,10 +140,10 @@ function isAnswered(notice: Notice, { state, running, now }: Progress): boolean 
   if (action === undefined) return false;
   const moves = [
     ...running.flatMap((op) => (op.kind === 'failover' ? [[op.container, op.createdAt] as const] : [])),
-    ...Object.entries(state.containers).map(([name, guest]) => [name, guest.lastFailoverAt ?? 0] as const),
+    ...Object.entries(state.containers).map(([name, guest]) => [name, guest.lastFailoverAt] as const),
   ];
   return (
-    ((state.lastSeenOnline[action.place] ?? 0) > at && !isDownAgain(notice, action.place, state)) ||
+    (isAfter(state.lastSeenOnline[action.place], at) && !isDownAgain(notice, action.place, state)) ||
     expectedArrivals(running, state).has(container ?? '') ||
     moves.some(([name, movedAt]) => isLater(movedAt, at, now) && name === (container ?? name))
   );
@@ -153,8 +152,9 @@ function isAnswered(notice: Notice, { state, running, now }: Progress): boolean 
 /** A node that responded only briefly has not ended its alert, so no other one will be sent. */
 function isDownAgain(notice: Notice, place: string, state: Progress['state']): boolean {
   const need = getOwn(state.needs, needKeyOf(notice) ?? '');
-  const awayMs = (state.lastRunAt ?? 0) - (state.lastSeenOnline[place] ?? 0);
-  return need?.dormant !== true && need?.parts?.includes(place) === true && awayMs >= MINUTE_MS;
+  const isAway =
+    state.lastRunAt !== null && !isAfter(state.lastSeenOnline[place], state.lastRunAt - MINUTE_MS);
+  return need?.dormant !== true && need?.parts?.includes(place) === true && isAway;
 }
 
 /** Null: the condition has ended. */

@@ -3,19 +3,31 @@
  * follow under "Also". Pure.
  */
 
+import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Item } from '../../../model/items.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { capitalize, listed } from '../../../util/text.ts';
 import { formatMoment, formatSince, formatSpan } from '../../../util/units.ts';
 import { reasonsOf } from '../../progress/group-messages.ts';
-import { effectOf, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf } from '../facts/catalogue.ts';
+import { effectOf, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf, type Kind } from '../facts/catalogue.ts';
 import { itemsOf } from '../facts/items.ts';
 import type { Message } from '../facts/message.ts';
 import type { Notice } from '../facts/notices.ts';
+import { guestsOf } from '../incidents/incident.ts';
 import { delayOf } from '../queue/bundling.ts';
 import { hasEnded, rolesIn, sectionsOf, timeOf, withoutOvertaken, type Section } from './sections.ts';
 
 const NOTHING_TO_DO = 'Nothing to do.';
+/** The events and conditions that mean that their guests are down. */
+const OUTAGES = new Set<string | undefined>([
+  'down',
+  'still-down',
+  'node-down',
+  'node-shut-down',
+  'sick-node',
+  'no-help',
+  'awaits-confirmation',
+] satisfies Kind[]);
 const GUESTS_MAX = 30;
 /** The title of a further event need not fit a lock screen. */
 const ALSO_MAX = 80;
@@ -40,9 +52,10 @@ export function composeMessage(
   const sections = sectionsOf(all);
   const shown = sections.flatMap((section) => section.notices);
   const current = withoutOvertaken(sections, delayOf(all, all, now) > 0);
-  const { top, lead, asking } = rolesIn(current);
+  const { top, lead, asking } = withOutageFirst(current);
   const others = current.filter((section) => section !== lead);
-  const title = titleLine(lead, others.length);
+  const shared = isOutage(lead) ? sharedTitle(lead, current) : undefined;
+  const title = shared ?? titleLine(lead, others.length);
   const delayMs = delayOf([...lead.notices, ...(asking?.notices ?? [])], all, now);
   const body = [
     ...(title.endsWith('…') ? [headline(lead, TITLE_MAX)] : []),
@@ -50,7 +63,8 @@ export function composeMessage(
   ];
   // Such a message is about the open alert itself.
   const isInHand = lead.first.urgency === 'urgent' || lead.about?.kind === 'request';
-  const start = asking === undefined ? [noStepLine(isInHand ? [] : open)] : askingLines(asking, lead, now);
+  const start =
+    asking === undefined ? [noStepLine(isInHand ? [] : open)] : askingLines(asking, lead, now, shared);
   const asksNothing = asking === undefined && (isInHand || open.length === 0);
   // The guests that are still to come qualify that.
   if (asksNothing && lead.about?.pending !== undefined) start[0] += ` ${body.shift() ?? ''}`;
@@ -88,6 +102,38 @@ function headline({ about, first }: Section, room: number): string {
   return (about && titleOf(about, room)) ?? first.title;
 }
 
+/** The step of a guest that is down comes first. So does its title, except after another alarm or an answer about it. */
+function withOutageFirst(sections: readonly Section[]): ReturnType<typeof rolesIn> {
+  const { top, ...usual } = rolesIn(sections);
+  const outage = [top, ...sections].find(({ first, steps }) => steps.length > 0 && first.step !== undefined);
+  if (outage === undefined) return { top, ...usual };
+  const answer = sections.find(
+    ({ first, about }) =>
+      first.isAnswer === true && (first.container === outage.first.container || about?.kind === 'paused'),
+  );
+  const lead = top.first.urgency === 'urgent' ? (isOutage(top) ? outage : top) : (answer ?? outage);
+  return { top, lead, asking: lead.steps.length > 0 ? lead : outage };
+}
+
+function isOutage({ about, hasEnded: isOver }: Section): boolean {
+  return !isOver && OUTAGES.has(about?.kind);
+}
+
+/** A title for all guests that are down, unless that of `lead` covers them. The others are news, and come first. */
+function sharedTitle(lead: Section, sections: readonly Section[]): string | undefined {
+  const { kind, name = '', guests = [], others = [] } = lead.about ?? {};
+  const own = [...guests, ...others];
+  const down = new Set(sections.filter(isOutage).flatMap(({ notices }) => notices.flatMap(guestsOf)));
+  const further = [...down].filter((guest) => !own.includes(guest));
+  if (further.length === 0) return undefined;
+  const node = kind === 'node-down' ? [`node ${parseNodeKey(name).node}`] : [];
+  const titles = [
+    [...further, ...own, ...node],
+    [...further, ...own],
+  ].map((names) => titleOf({ kind: 'down', guests: names }));
+  return titles.find((title) => further.every((guest) => title?.includes(guest))) ?? titles[1];
+}
+
 /** The count of further events gives way to the words. A title that is still too long ends with a whole word. */
 function titleLine(lead: Section, further: number): string {
   const count = further === 0 ? '' : ` (+${further})`;
@@ -97,14 +143,12 @@ function titleLine(lead: Section, further: number): string {
 }
 
 /** A step that belongs to a further event brings that event along. */
-function askingLines(asking: Section, lead: Section, now: number): string[] {
-  if (asking === lead) return stepLines(lead.steps, lead);
+function askingLines(asking: Section, lead: Section, now: number, shared: string | undefined): string[] {
+  if (asking === lead && shared === undefined) return stepLines(lead.steps, lead);
   const title = headline(asking, ALSO_MAX);
   const [first = '', ...more] = asking.steps;
-  return [
-    `→ ${title}: ${sentence(first)}`,
-    ...indented([...stepLines(more, asking), ...bodyOf(asking, title, now)]),
-  ];
+  const body = asking === lead ? [] : bodyOf(asking, title, now);
+  return [`→ ${title}: ${sentence(first)}`, ...indented([...stepLines(more, asking), ...body])];
 }
 
 function alsoLines(section: Section, asking: Section | undefined, now: number): string[] {

@@ -10,15 +10,41 @@ import { INTERNAL } from '../../../model/internal.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import type { Kind } from '../facts/catalogue.ts';
-import type { Notice } from '../facts/notices.ts';
-import type { Progress } from '../facts/progress.ts';
-import { isCoveredBy } from '../incidents/incident.ts';
+import { needKeyOf, worded, type Notice } from '../facts/notices.ts';
+import { isAfter, latest, type Progress } from '../facts/progress.ts';
+import { guestsOf, isCoveredBy } from '../incidents/incident.ts';
+import { SETTLE_MS } from '../incidents/reason.ts';
 
 const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'unverified', 'moved', 'failed-back']);
 
 export function withOutlook(notice: Notice, progress: Progress): Notice {
-  const rules = [withoutRefusedFailback, withRecovery, withSkippedGuests, withFailingGuests];
+  const rules = [
+    withoutRefusedFailback,
+    withRecovery,
+    withSkippedGuests,
+    withFailingGuests,
+    withLaterFailures,
+  ];
   return rules.reduce((each, rule) => rule(each, progress), notice);
+}
+
+/** An alert about a cluster is repeated for a guest that fails long after it began, and then names that guest. */
+function withLaterFailures(notice: Notice, { state: { needs, containers } }: Progress): Notice {
+  const { about, title, text } = notice;
+  const since = needs['sight']?.since;
+  if (
+    needKeyOf(notice) !== 'sight' ||
+    since === undefined ||
+    about?.guests !== undefined ||
+    about?.since !== undefined
+  )
+    return notice;
+  const guests = guestsOf(notice).filter((name) =>
+    isAfter(getOwn(containers, name)?.firstFailureAt, since + SETTLE_MS),
+  );
+  return guests.length === 0
+    ? notice
+    : { ...notice, ...worded(null, { kind: 'maybe-down', guests }), text: `${title}; ${text}` };
 }
 
 /** The end of a pause or a maintenance must not read as an all-clear. */
@@ -94,12 +120,10 @@ function withRecovery(notice: Notice, { state, running, decisions }: Progress): 
   const wait = stoppingGate(decision);
   // Only a guest that ProxWarden may recover passes the gate `auto`.
   if (wait === undefined || !decision.gates.some(({ gate, ok }) => gate === 'auto' && ok)) return notice;
-  const dueAt = Math.max(
-    ...decision.gates.flatMap((gate) => (gate.ok ? [] : (gate[INTERNAL]?.dueAt ?? Infinity))),
-  );
-  return dueAt === Infinity
+  const ends = decision.gates.flatMap((gate) => (gate.ok ? [] : [gate[INTERNAL]?.dueAt]));
+  return ends.includes(undefined)
     ? { ...adding({ ...ofNode, recovery: 'wait' }), text: `${wait.evidence}; ${notice.text}` }
-    : adding({ ...ofNode, recovery: 'wait', dueAt });
+    : adding({ ...ofNode, recovery: 'wait', dueAt: latest(...ends) });
 }
 
 /** After a shutdown, a node's guests have grace periods that end at different times. */
