@@ -50,7 +50,6 @@ type AlertReason = Pick<
   | 'next'
   | 'remedies'
   | 'delayMs'
-  | 'replacesDown'
   | 'action'
   | 'parts'
   | 'isHarmless'
@@ -323,7 +322,7 @@ function ifUnproven(decision: Decision, { containers }: RunResult['state']): Par
   const { unproven, denied } = containers[container]?.streak ?? {};
   if (unproven !== true || stoppingGate(decision)?.gate !== 'answers') return {};
   const kind = denied === true ? 'denied' : 'unproven';
-  return { ...worded(container, { kind } as const), text: verdict.reason, replacesDown: true };
+  return { ...worded(container, { kind } as const), text: verdict.reason };
 }
 
 /** The guests of a sick node share their title and command. They wait for its last move, and so form one message. */
@@ -339,7 +338,6 @@ function ifSickNode(
   );
   return {
     ...worded(decision.container, { kind: 'sick-node', name } as const),
-    replacesDown: true,
     delayMs: isMoving ? BUSY_ALERT_DELAY_MS : 0,
   };
 }

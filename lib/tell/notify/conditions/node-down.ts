@@ -28,7 +28,7 @@ export function nodeDownAlert(
   { cluster, node, requested }: NodeDown,
   guest: string,
   { from, backupAt, fence }: FailoverAction,
-): Pick<Alert, 'title' | 'about' | 'text' | 'next' | 'remedies' | 'replacesDown' | 'action' | 'delayMs'> {
+): Pick<Alert, 'title' | 'about' | 'text' | 'next' | 'remedies' | 'action' | 'delayMs'> {
   const isAmbiguous = Object.keys(state.lastSeenOnline).some(
     (place) => place.endsWith(`/${node}`) && place !== nodeKey({ cluster, node }),
   );
@@ -48,7 +48,6 @@ export function nodeDownAlert(
     ...nextStep(
       advice`${next}${unprovenWatchdogText(observation.clusters[cluster], node)}${unlistedText({ inventory, state, observation }, { cluster, node })}`,
     ),
-    replacesDown: true,
     ...delayIfReported(state, { cluster, node }),
     action: { kind: 'failover', place: nodeKey({ cluster, node }) },
   };
@@ -81,7 +80,7 @@ export function failedNodeOf(about: Alert['about']): string | undefined {
   return about?.kind === 'node-down' || about?.kind === 'node-shut-down' ? about.name : undefined;
 }
 
-type Blocked = Pick<Alert, 'about' | 'text' | 'next' | 'remedies' | 'replacesDown' | 'delayMs'>;
+type Blocked = Pick<Alert, 'about' | 'text' | 'next' | 'remedies' | 'delayMs'>;
 
 /** Whatever prevents the failover from an offline node, that node's return brings the guest back without loss. */
 export function withFailedNode<T extends Blocked>(
@@ -94,7 +93,7 @@ export function withFailedNode<T extends Blocked>(
     return why;
   // That gate's advice begins with the node's return.
   if (stoppingGate(decision)?.gate === 'outdated')
-    return { ...why, replacesDown: true, about: failedNode(state, current, null).about };
+    return { ...why, about: failedNode(state, current, null).about };
   // A node that was powered off on purpose is not to be powered on in passing.
   const { fences = [], at = now } = observation.clusters[current.cluster] ?? {};
   const isOff = fences.some(({ node, power }) => node === current.node && power === 'off');
@@ -109,7 +108,6 @@ export function withFailedNode<T extends Blocked>(
   return {
     ...why,
     ...(isStale ? delayIfReported(state, current) : {}),
-    replacesDown: true,
     about: {
       ...about,
       ...(isAboutNode
@@ -156,10 +154,9 @@ export function unlistedText(
 /** Like `nodeDownAlert`, for a guest that waits for the other node of a mutual pair. */
 export function silentPeerAlert(
   decision: Decision,
-): Pick<Alert, 'title' | 'about' | 'replacesDown' | 'action'> {
+): Pick<Alert, 'title' | 'about' | 'action'> {
   return {
     ...worded(null, { kind: 'awaits-confirmation', name: decision.current?.node ?? 'this node' } as const),
-    replacesDown: true,
     action: { kind: 'failover', place: stoppingGate(decision)?.confirms ?? '' },
   };
 }

@@ -5,10 +5,9 @@ import { LONG_SUSPENSION_MS, pauseText } from '../../../decide/brakes/suspension
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { memberName, ownMember } from '../../../model/inventory/mutual.ts';
 import { SYSTEM_AUTHOR } from '../../../model/state/empty-state.ts';
-import { sentOf } from '../../../model/state/need.ts';
-import type { State, Suspension } from '../../../model/state/state.ts';
+import type { Suspension } from '../../../model/state/state.ts';
 import { maintenanceLine } from '../../formats/suspensions.ts';
-import type { Alert, Notice } from '../facts/notices.ts';
+import type { Alert } from '../facts/notices.ts';
 
 const OPEN_ENDED_DELAY_MS = 600_000;
 
@@ -57,12 +56,4 @@ export function pauseAlerts(
       ...forgotten,
     })),
   ];
-}
-
-/** The end of a pause or a maintenance that has had an alert is reported by the all-clear of that alert. */
-export function unlessAllClearFollows(notice: Notice, readState: () => State | undefined): Notice {
-  const { topic, about, container } = notice;
-  if (topic !== 'brake' || about?.state !== 'ended') return notice;
-  const key = about.kind === 'paused' ? about.kind : `${about.kind} ${container ?? about.name}`;
-  return sentOf(readState()?.needs[key]) === undefined ? notice : { ...notice, follows: 'needs-person' };
 }
