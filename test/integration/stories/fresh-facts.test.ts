@@ -93,3 +93,16 @@ for (const layout of ['two', 'cron'] as const)
       assert.match(last, new RegExp(`[Ww]ithout quorum, ${survivor}\\b.* gets? no backups`));
     },
   );
+
+story(
+  'without quorum, a guest of the remaining node is named only after its second failed poll',
+  'two',
+  async (house) => {
+    await house.slowly('kill pve1', 6);
+    house.news();
+    await house.slowly('break db', 1, 'fix db', 4);
+    assert.deepEqual(textsOf(house), []);
+    await house.slowly('break db', 5);
+    assert.match(textsOf(house).at(-1) ?? '', /\bdb\b/);
+  },
+);

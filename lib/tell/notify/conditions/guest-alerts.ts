@@ -46,15 +46,7 @@ const CHOICES = new Set<Kind | undefined>(['runs-twice', 'two-versions']);
 /** Why a guest is not protected, and the operator's next step. */
 type AlertReason = Pick<
   Alert,
-  | 'text'
-  | 'next'
-  | 'remedies'
-  | 'delayMs'
-  | 'action'
-  | 'parts'
-  | 'isHarmless'
-  | 'title'
-  | 'about'
+  'text' | 'next' | 'remedies' | 'delayMs' | 'action' | 'parts' | 'isHarmless' | 'title' | 'about'
 > & {
   /** What identifies its step beside the commands: the failed gate, and the nodes that lack something. */
   readonly cause?: string | undefined;

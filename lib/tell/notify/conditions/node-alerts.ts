@@ -79,15 +79,17 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
   if (own.isolation === 'no-witness') return noWitnessAlert(result, own);
   const { state, observation } = result;
   const views = Object.values(observation.clusters);
-  // Nodes that have quorum report the guests.
+  const isBooting = observation.at - own.bootedAt < STARTUP_MS;
+  // Nodes that have quorum report the guests. One failed check of a guest on this running node is no outage.
   const failing = Object.entries(observation.probes).flatMap(([name, probes]) => {
-    const { current, stoppedByHand, verdict } = state.containers[name] ?? {};
+    const { current, stoppedByHand, verdict, firstFailureAt } = state.containers[name] ?? {};
+    const isNew = firstFailureAt != null && firstFailureAt >= (observation.startedAt ?? observation.at);
+    if (isNew && !isBooting && current?.node === state.ownNode?.name) return [];
     const isReported = observation.clusters[current?.cluster ?? '']?.quorate === true;
     const fails = verdict?.kind !== 'healthy' && probes.some(({ ok }) => !ok);
     return fails && !isReported && stoppedByHand == null ? [name] : [];
   });
   const { parts = [], ...content } = describeIsolation(result, own, failing);
-  const isBooting = observation.at - own.bootedAt < STARTUP_MS;
   const isExpected = views.some((view) => isOutageExpected({ state }, view));
   const silent = failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`];
   const { guests = [], omitted = [] } = content.about ?? {};

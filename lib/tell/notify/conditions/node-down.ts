@@ -152,9 +152,7 @@ export function unlistedText(
 }
 
 /** Like `nodeDownAlert`, for a guest that waits for the other node of a mutual pair. */
-export function silentPeerAlert(
-  decision: Decision,
-): Pick<Alert, 'title' | 'about' | 'action'> {
+export function silentPeerAlert(decision: Decision): Pick<Alert, 'title' | 'about' | 'action'> {
   return {
     ...worded(null, { kind: 'awaits-confirmation', name: decision.current?.node ?? 'this node' } as const),
     action: { kind: 'failover', place: stoppingGate(decision)?.confirms ?? '' },
