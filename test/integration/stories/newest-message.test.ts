@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { story } from '../../compare/directed.ts';
 import { URGENT } from '../../compare/steps.ts';
 import { House } from '../../faults/random/boots/house.ts';
 
@@ -58,3 +59,23 @@ test('a guest that fails long after the quorum is named in a title', () =>
     await house.slowly('break db', 5);
     assert.match(newest(house).title, /^db may be down/);
   }));
+
+for (const [setup, isPromised] of [
+  ['cron', false],
+  ['plugs', true],
+] as const)
+  story(
+    `after a power cut, a failover is ${isPromised ? '' : 'not '}promised (${setup})`,
+    { setup, nodes: 3 },
+    async (play) => {
+      play.edit(['defaults', 'failover', 'proof'], 'fenced');
+      await play.home.step('kill pve1', 'kill pve2', 'kill pve3');
+      await play.minutes(10);
+      const received = play.listen();
+      await play.home.step('revive pve2', 'revive pve3');
+      await play.minutes(10);
+      const { text, commands } = received().at(-1) ?? assert.fail('no message');
+      assert.equal(text.startsWith('Nothing to do'), isPromised, text);
+      assert.equal(commands.includes('proxwarden failover --node pve1'), !isPromised);
+    },
+  );
