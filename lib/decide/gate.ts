@@ -1,31 +1,19 @@
 import type { Decision, FailoverRequest, Gate, GateCause } from '../model/decision.ts';
 import { ruleOf, type GateAction, type GateName } from '../model/gate-rules.ts';
 import { INTERNAL } from '../model/internal.ts';
-import { nextStep, type Advice, type AdvicePart } from '../model/remedy.ts';
 import { storedDecision, TOLD } from '../model/state/told.ts';
+import type { Advice } from '../util/advice.ts';
 
 export function pass(gate: GateName, evidence: string): Gate {
   return { gate, ok: true, evidence, flip: null };
 }
 
-export function fail(gate: GateName, evidence: string, remedy: AdvicePart): Gate {
-  return withRemedy({ gate, ok: false, evidence, flip: null }, remedy);
-}
-
-/** The gate with other advice. */
-export function withRemedy(gate: Gate, remedy: AdvicePart): Gate {
-  const { next = null, remedies } = nextStep(remedy);
-  return remedies === undefined && gate[INTERNAL] === undefined
-    ? { ...gate, flip: next }
-    : { ...gate, flip: next, [INTERNAL]: { ...gate[INTERNAL], remedies } };
-}
-
-export function adviceOf(gate: Gate | undefined): Advice | null {
-  return gate?.flip == null ? null : { text: gate.flip, remedies: gate[INTERNAL]?.remedies ?? [] };
+export function fail(gate: GateName, evidence: string, remedy: Advice | null): Gate {
+  return { gate, ok: false, evidence, flip: remedy };
 }
 
 /** A failed gate that will pass with time, so no action is required. */
-export function waitGate(gate: GateName, evidence: string, remedy: AdvicePart): Gate {
+export function waitGate(gate: GateName, evidence: string, remedy: Advice | null): Gate {
   return { ...fail(gate, evidence, remedy), waits: true };
 }
 

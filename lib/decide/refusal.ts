@@ -5,13 +5,21 @@ import type { BackupView } from '../model/cluster/storage.ts';
 import type { Decision, FailoverRequest, Gate } from '../model/decision.ts';
 import type { GateName } from '../model/gate-rules.ts';
 import type { ProtectedGuest } from '../model/inventory/inventory.ts';
-import { nextStep, type Remedy } from '../model/remedy.ts';
-import { shellWord } from '../util/text.ts';
+import { proxwarden } from '../model/steps/actions.ts';
+import {
+  advice,
+  clausesOf,
+  distinctAdvice,
+  joinAdvice,
+  textOf,
+  type Advice,
+  type Step,
+} from '../util/advice.ts';
 import { HOUR_MS } from '../util/units.ts';
 import { acceptedBackup } from './backups/choose.ts';
 import { targetLabel } from './copies/clusters-and-vmids.ts';
 import type { GuestCase } from './decision-input.ts';
-import { stoppingGate, adviceOf } from './gate.ts';
+import { stoppingGate } from './gate.ts';
 
 /** The gate that fails for the same cause, and whose advice would repeat or contradict that of the first. */
 const ALSO_FAILS: Readonly<Partial<Record<GateName, GateName>>> = {
@@ -43,39 +51,37 @@ export function reasonOf(decision: Decision): string {
 
 export interface Refusal {
   readonly text: string;
-  readonly next?: string | undefined;
-  readonly remedies?: readonly Remedy[] | undefined;
+  readonly next?: Advice | undefined;
 }
 
 /** Each obstacle, with the step that removes it. */
 export function refusalsOf(decision: Decision): Refusal[] {
-  const all = obstaclesOf(decision).map((gate) => ({ text: gate.evidence, ...nextStep(adviceOf(gate)) }));
+  const all = obstaclesOf(decision).map((gate) => ({ text: gate.evidence, next: gate.flip ?? undefined }));
   return all.length === 0 ? [{ text: decision.why }] : all;
 }
 
-/** The steps without the clauses that they repeat. A clause that concludes several steps stays with the last of them. */
-export function withoutRepeats(steps: readonly string[]): string[] {
-  const all = [...new Set(steps)].map((step) => step.split(/; (?=(?:[^`]*`[^`]*`)*[^`]*$)/));
-  const given = new Set<string>();
+/** The advice without the clauses that it repeats. A clause that concludes several stays with the last of them. */
+export function withoutRepeats(given: readonly Advice[]): Advice[] {
+  const all = distinctAdvice(given).map(clausesOf);
+  const endings = all.map((clauses) => textOf(clauses.at(-1)));
+  const shown = new Set<string>();
   return all.flatMap((clauses, index) => {
-    const isDueLater = (clause: string): boolean =>
-      clause === clauses.at(-1) && all.slice(index + 1).some((later) => later.at(-1) === clause);
-    const kept = clauses.filter((clause) => !given.has(clause) && !isDueLater(clause));
-    for (const clause of kept) given.add(clause);
-    return kept.join('; ') || [];
+    const isDueLater = (text: string): boolean =>
+      text === endings[index] && endings.includes(text, index + 1);
+    const kept = clauses.filter((clause) => !shown.has(textOf(clause)) && !isDueLater(textOf(clause)));
+    for (const clause of kept) shown.add(textOf(clause));
+    return kept.length === 0 ? [] : joinAdvice(kept, '; ');
   });
 }
 
-/** The reasons, steps and dangerous remedies of several refusals, each once. */
+/** The reasons and steps of several refusals, each once. */
 export function combined(refusals: readonly Refusal[]): {
   reasons: string[];
-  steps: string[];
-  remedies: Remedy[];
+  steps: Advice[];
 } {
   return {
     reasons: [...new Set(refusals.map(({ text }) => text))],
     steps: withoutRepeats(refusals.flatMap(({ next }) => next ?? [])),
-    remedies: [...new Map(refusals.map(({ next, remedies = [] }) => [next, remedies])).values()].flat(),
   };
 }
 
@@ -84,7 +90,7 @@ export function earlierBackupAdvice(
   { guest, observation, request, now }: GuestCase,
   refused: BackupView | null | undefined,
   node: string,
-): string {
+): Advice {
   const [earlier] = observation.backups
     .filter(
       ({ vmid, storage, at }) => vmid === refused?.vmid && storage === refused.storage && at < refused.at,
@@ -92,22 +98,21 @@ export function earlierBackupAdvice(
     .filter(({ unfinished, verification }) => unfinished === null && verification !== 'failed')
     .toSorted((a, b) => b.at - a.at);
   if (earlier === undefined)
-    return `bring ${node} back online, or choose another backup from \`proxwarden backup list ${guest.name}\` for --backup`;
+    return advice`bring ${node} back online, or choose another backup from ${proxwarden('backup list', guest.name)} for --backup`;
   const backup = acceptedBackup(earlier, { now, wroteUntil: now });
-  return `bring ${node} back online, or restore the previous backup with \`${failoverCommand(guest, { ...request, backup })}\``;
+  return advice`bring ${node} back online, or restore the previous backup with ${failoverStep(guest, { ...request, backup })}`;
 }
 
 /** The command for a request. Advice that adds a flag keeps the others, or the previous refusal would return. */
-export function failoverCommand(
+export function failoverStep(
   { name, cluster }: ProtectedGuest,
   { mode, to, backup, despitePause }: Partial<FailoverRequest> = {},
-): string {
-  return [
-    `proxwarden failover ${name}`,
-    ...(mode === 'planned' ? ['--planned'] : []),
-    ...(to === undefined ? [] : [`--to ${targetLabel(to, cluster)}`]),
-    ...(backup === undefined ? [] : [`--backup ${shellWord(backup.volid)}`]),
-    ...(backup?.acceptAgeMs ? [`--accept-data-loss ${Math.ceil(backup.acceptAgeMs / HOUR_MS)}h`] : []),
-    ...(despitePause === true ? ['--despite-pause'] : []),
-  ].join(' ');
+): Step {
+  return proxwarden('failover', name, {
+    planned: mode === 'planned',
+    to: to && targetLabel(to, cluster),
+    backup: backup?.volid,
+    'accept-data-loss': backup?.acceptAgeMs ? `${Math.ceil(backup.acceptAgeMs / HOUR_MS)}h` : undefined,
+    'despite-pause': despitePause,
+  });
 }

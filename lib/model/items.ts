@@ -1,7 +1,7 @@
 /** What a notification or `status` reports, as data for programs. */
 
 import * as z from 'zod';
-import type { Remedy } from './remedy.ts';
+import type { Remedy } from './steps/remedy.ts';
 
 export const Claim = z.object({
   condition: z.string(),
@@ -12,12 +12,6 @@ export const Claim = z.object({
 });
 export type Claim = z.infer<typeof Claim>;
 
-/** An advised command that cuts no power and removes no safeguard. */
-export interface PlainCommand extends Pick<Remedy, 'runOn'> {
-  readonly kind: 'run';
-  readonly command: string;
-}
-
 export interface Item extends Claim {
-  readonly remedies: readonly (Remedy | PlainCommand)[];
+  readonly remedies: readonly Remedy[];
 }

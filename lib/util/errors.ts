@@ -3,6 +3,8 @@
  * guest, node or storage, why, and what to do next. Everything else that is thrown is a bug.
  */
 
+import type { Advice } from './step.ts';
+
 /** Exit codes, as documented in docs/reference/commands.md. Unknown codes must be treated as failure. */
 export const EXIT = {
   ok: 0,
@@ -19,9 +21,7 @@ export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 /** Base of all expected errors. `exitCode` is what the process ends with; `hint` says what to do next. */
 export class ProxwardenError extends Error {
   readonly exitCode: ExitCode;
-  readonly hint: string | undefined;
-  /** The dangerous steps in `hint`; `hintOf` in model/remedy.ts reads them. */
-  readonly remedies: readonly object[];
+  readonly hint: Advice | undefined;
   /** The message without its subject, for readers who already know the subject. */
   readonly reason: string;
   /** The message and the hint in parts, if there are several obstacles. */
@@ -30,34 +30,28 @@ export class ProxwardenError extends Error {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = new.target.name;
     this.exitCode = options.exitCode;
-    const hint = typeof options.hint === 'string' ? { text: options.hint, remedies: [] } : options.hint;
-    this.hint = hint?.text;
-    this.remedies = hint?.remedies ?? [];
+    this.hint = options.hint ?? undefined;
     this.reason = options.reason ?? message;
     this.list = options.list;
   }
 }
 
-type Hint = string | { readonly text: string; readonly remedies: readonly object[] } | null;
-type ErrorDetails = { hint?: Hint | undefined; cause?: unknown; reason?: string; list?: ObstacleList };
+export type ErrorDetails = {
+  hint?: Advice | null | undefined;
+  cause?: unknown;
+  reason?: string;
+  list?: ObstacleList;
+};
 
 /** A terminal shows each reason and each step on its own line. */
 export interface ObstacleList {
   readonly heading: string;
   readonly reasons: readonly string[];
-  readonly steps: readonly string[];
+  readonly steps: readonly Advice[];
 }
 
-/** The arguments of an error with any number of obstacles. `remedies`: the dangerous ones among the steps. */
-export function withObstacles(list: ObstacleList, remedies: readonly object[] = []): [string, ErrorDetails] {
-  const { heading, reasons, steps } = list;
-  return [
-    `${heading}: ${reasons.join('; ')}`,
-    {
-      hint: steps.length === 0 ? null : { text: steps.join('; '), remedies },
-      ...(reasons.length > 1 || steps.length > 1 ? { list } : {}),
-    },
-  ];
+export function hintOf(error: unknown): Advice | null {
+  return (error instanceof ProxwardenError ? error.hint : undefined) ?? null;
 }
 
 /** The arguments of an error whose message is `SUBJECT: REASON`. */
@@ -167,7 +161,7 @@ export class PveError extends ProxwardenError {
   readonly status: number | undefined;
   constructor(
     message: string,
-    options: { outcome: Outcome; status?: number | undefined; hint?: string | undefined; cause?: unknown },
+    options: { outcome: Outcome; status?: number | undefined; hint?: Advice | undefined; cause?: unknown },
   ) {
     super(message, { exitCode: EXIT.failed, hint: options.hint, cause: options.cause });
     this.outcome = options.outcome;

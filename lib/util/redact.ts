@@ -4,6 +4,7 @@
  */
 
 import { unescape } from 'node:querystring';
+import { mapAdvice, type Advice } from './advice.ts';
 
 const MASK = '***';
 /** Shorter values would mask ordinary words. readSecret accepts them, but they are not searched for. */
@@ -83,4 +84,9 @@ export function redactReply(text: string): string {
   for (const part of [...urlParts].toSorted((a, b) => b.length - a.length))
     clean = clean.replaceAll(part, MASK);
   return clean;
+}
+
+/** No step contains a secret. The words may quote an error. */
+export function redactAdvice(given: Advice): Advice {
+  return mapAdvice(given, { words: redact });
 }

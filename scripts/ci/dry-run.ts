@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { StoredDecision } from '../../lib/model/decision.ts';
+import { textOf } from '../../lib/util/advice.ts';
 import type { ExitCode } from '../../lib/util/errors.ts';
 import { refuseIfMain } from '../run-if-main.ts';
 import type { Program } from './program.ts';
@@ -40,7 +41,9 @@ function describe({ container, why, gates }: StoredDecision): string[] {
       : advice;
   return [
     `${container}: ${why}`,
-    ...gates.flatMap(({ gate, ok, flip }) => (ok || flip === null ? [] : [`  → ${inWorkflow(gate, flip)}`])),
+    ...gates.flatMap(({ gate, ok, flip }) =>
+      ok || flip === null ? [] : [`  → ${inWorkflow(gate, textOf(flip))}`],
+    ),
   ];
 }
 

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
 import type { Invocation } from '../../lib/cli/command.ts';
+import { textOf } from '../../lib/util/advice.ts';
 import {
   errnoOf,
   InputError,
@@ -70,7 +71,7 @@ export async function runJob(
     return await script(job);
   } catch (error) {
     rethrowUnlessExpected(error, job.signal);
-    summarize(job, codeBlock(`${error.message}\n${error.hint ?? ''}`));
+    summarize(job, codeBlock(`${error.message}\n${textOf(error.hint ?? '')}`));
     throw error;
   } finally {
     rmSync(job.scratch, { recursive: true, force: true });

@@ -5,6 +5,8 @@ import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import { recordedArchives } from '../../model/copies/kept-archive.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { TOLD } from '../../model/state/told.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice } from '../../util/advice.ts';
 import { formatSize, HOUR_MS, WEEK_MS } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { findKeptArchives } from './kept-archives.ts';
@@ -54,15 +56,16 @@ export async function remindOfKeptArchives(
       for (const volid of volids) told[keyOf(volid)] = 'told';
     });
     if (!isFirst || archives.length === 0) continue;
-    const next = `if you miss no data, run \`proxwarden cleanup ${name} --now\``;
+    const next = advice`if you miss no data, run ${proxwarden('cleanup', name, { now: true })}`;
     const sizes = archives.map(({ volid, size }) => `${formatSize(size)} on ${storageOf(volid)}`);
     reporter.report({
       kind: 'note',
       level: 'info',
       container: name,
       title: `${name}: the archive from before its failback is still kept`,
-      text: `its archive takes ${sizes.join(' and ')}; ${next}`,
-      [INTERNAL]: { about: { kind: 'old-archives' }, next },
+      text: `its archive takes ${sizes.join(' and ')}`,
+      next,
+      [INTERNAL]: { about: { kind: 'old-archives' } },
     });
   }
 }

@@ -9,7 +9,9 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf, storageOf, volidOnStorage } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { TRANSFER_STEP } from '../../model/state/copying.ts';
+import { onNode, shellStep } from '../../model/steps/steps.ts';
 import { parseCopyingStatus, type CopyingStatus } from '../../shell/copy-archive.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import {
   PveError,
   BlockedError,
@@ -112,8 +114,8 @@ export async function isSameDirectory(
   return output === 'same';
 }
 
-export function copyingAdvice(from: string, to: string): string {
-  return `if the SSH login fails, run \`pvecm updatecerts\` on ${from} and on ${to}; otherwise check their network and disks`;
+export function copyingAdvice(from: string, to: string): Advice {
+  return advice`if the SSH login fails, run ${onNode(from, shellStep('pvecm updatecerts', 'none'))} and on ${to}; otherwise check their network and disks`;
 }
 
 interface NewBackup extends Omit<Transfer, 'archive'> {

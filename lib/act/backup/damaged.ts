@@ -4,7 +4,7 @@
  * used too, but nothing is marked.
  */
 
-import { acceptLossCommand, chooseBackup } from '../../decide/backups/choose.ts';
+import { acceptLossStep, chooseBackup } from '../../decide/backups/choose.ts';
 import { usableInGroup } from '../../decide/backups/chunk-search.ts';
 import { verificationAdvice, withDamageMark } from '../../decide/backups/damaged.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -13,6 +13,8 @@ import { archiveOf } from '../../model/cluster/volid.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { hasSeveralStorages, isSameBackup } from '../../model/inventory/backup-storages.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice } from '../../util/advice.ts';
 import { BlockedError, FailedError, messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { CancelledError } from '../operation/outcome.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -145,11 +147,11 @@ async function switchToNextBackup(
   warn: (text: string) => void,
 ): Promise<void> {
   const { op, guest } = context;
-  const advice = chunk !== null && damaged ? `; ${verificationAdvice(readFailure)}` : '';
+  const verify = chunk !== null && damaged ? `; ${verificationAdvice(readFailure)}` : '';
   // While the source is online, only an operator may fall back to an older backup.
   if (action.sourceAlive)
-    throw new BlockedError(`${op.container}: ${is}${advice}`, {
-      hint: `check the backup storage, then run \`proxwarden failover ${op.container} --planned\`, which creates a new backup`,
+    throw new BlockedError(`${op.container}: ${is}${verify}`, {
+      hint: advice`check the backup storage, then run ${proxwarden('failover', op.container, { planned: true })}, which creates a new backup`,
     });
   const listing = await listAround(context, action, readFailure);
   const { backups, rules } = listing;
@@ -159,7 +161,7 @@ async function switchToNextBackup(
   // Fall back only if the unreadable backup was chosen automatically, not named by an operator.
   const replaced = action.volid !== null && !isSameBackup(guest, action.volid, readFailure);
   if (!replaced && !isDamagedBackup(chooseBackup(withoutMark, rules).chosen))
-    throw new CancelledError(`${is}; this backup was requested explicitly, so no other is tried${advice}`);
+    throw new CancelledError(`${is}; this backup was requested explicitly, so no other is tried${verify}`);
   const { search } = op.data;
   if (chunk !== null && search?.bad !== readFailure) {
     if (damaged && search?.chunk === chunk) await markSkipped(context, listing, search.bad);
@@ -167,12 +169,13 @@ async function switchToNextBackup(
   }
   const { chosen, tooOld } = await chooseOlderBackup(context, listing);
   if (chosen === null) {
-    const none = `${is}; no other usable backup is within backup.maxAge${advice}`;
-    throw new CancelledError(
-      tooOld === null
-        ? none
-        : `${none}. To use an older backup, run ${acceptLossCommand(guest, tooOld, rules)}`,
-    );
+    const none = `${is}; no other usable backup is within backup.maxAge${verify}`;
+    throw new CancelledError(none, {
+      hint:
+        tooOld === null
+          ? undefined
+          : advice`to use an older backup, run ${acceptLossStep(guest, tooOld, rules)}`,
+    });
   }
   await releaseReplacedBackup(context);
   op.data.volid = chosen.volid;

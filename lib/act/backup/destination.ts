@@ -20,7 +20,10 @@ import {
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { onNode, shellStep, toRun } from '../../model/steps/steps.ts';
 import { isServedByNode } from '../../observe/backups/storage-hosts.ts';
+import { advice } from '../../util/advice.ts';
 import { FailedError } from '../../util/errors.ts';
 import { listed, shellWord } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -58,7 +61,7 @@ export async function findDestinations(
     throw new FailedError(
       `${node} cannot write a backup of ${guest.name} to ${backupStoragesText(guest, cluster)}`,
       {
-        hint: `run \`pvesm status\` on ${node}, and \`proxwarden doctor\``,
+        hint: advice`${toRun(onNode(node, shellStep('pvesm status', 'none')))}, and ${proxwarden('doctor')}`,
       },
     );
   // No job on this node can write to another node's own storage.
@@ -79,7 +82,10 @@ async function assertNotStuck(
   const task = running.find(({ ours }) => !ours);
   if (task !== undefined)
     throw new FailedError(
-      `${runningBackupText({ node, guest: task.id })}, which may be waiting for ${listed(unreachable)}; if it makes no progress, run \`pvesh delete ${shellWord(`/nodes/${node}/tasks/${task.upid}`)}\` on ${node}`,
+      `${runningBackupText({ node, guest: task.id })}, which may be waiting for ${listed(unreachable)}`,
+      {
+        hint: advice`if it makes no progress, run ${onNode(node, shellStep(`pvesh delete ${shellWord(`/nodes/${node}/tasks/${task.upid}`)}`, 'none'))}`,
+      },
     );
 }
 

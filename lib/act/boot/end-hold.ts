@@ -3,8 +3,10 @@
 import { dueCopies, type DueCopy } from '../../decide/boot/boot-rule.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
 import { twoNodesOf } from '../../decide/two-nodes/lone-node.ts';
+import { onNode, shellStep, toRun } from '../../model/steps/steps.ts';
 import { readMembership } from '../../state/directory/members.ts';
 import { removeMarker } from '../../state/on-nodes/lone-record.ts';
+import { advice } from '../../util/advice.ts';
 import { BlockedError, orUnknown } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -46,7 +48,7 @@ async function endWaitForPeer(context: ActContext, dryRun: boolean): Promise<str
   const onPeer = await orUnknown(api.netstat(other, { signal }), signal);
   if (unlisted === null || onPeer === undefined || observation.clusters[cluster]?.quorate !== true)
     throw new BlockedError(`the boot hold continues, because the running guests cannot be listed`, {
-      hint: `run \`systemctl restart pveproxy pvedaemon\` on ${unlisted === null ? node : other}, then repeat the command`,
+      hint: advice`${toRun(onNode(unlisted === null ? node : other, shellStep('systemctl restart pveproxy pvedaemon', 'none')))}, then repeat the command`,
     });
   const situation = { inventory, observation, state: state.read(), now: runtime.clock.now() };
   const nodeOfRival = ({ guest }: DueCopy): string | null =>
@@ -96,6 +98,6 @@ export async function answerHoldNow(context: ActContext, isAnswered: boolean): P
 
 function holdContinues(why: string): BlockedError {
   return new BlockedError(`the boot hold continues, because ${why}`, {
-    hint: 'run `systemctl restart pveproxy pvedaemon`, then repeat the command',
+    hint: advice`${toRun(shellStep('systemctl restart pveproxy pvedaemon', 'none'))}, then repeat the command`,
   });
 }

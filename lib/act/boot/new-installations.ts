@@ -8,7 +8,10 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { INTERNAL } from '../../model/internal.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { toRun } from '../../model/steps/steps.ts';
 import { isSharedByNodes } from '../../state/on-nodes/local-record.ts';
+import { advice } from '../../util/advice.ts';
 import { orUnknown } from '../../util/errors.ts';
 import { getOwn } from '../../util/lists.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -46,14 +49,15 @@ async function findIn(context: ActContext, view: ClusterView): Promise<void> {
 function report({ inventory, reporter }: ActContext, cluster: string, node: string): void {
   const isOnly = Object.keys(inventory.clusters).length === 1;
   const paste = inventory.clusters[cluster]?.shell == null ? `, and paste its output on ${node}` : '';
-  const next = `run \`proxwarden init --boot-hold${isOnly ? '' : ` --cluster ${cluster}`}\`${paste}`;
+  const next = advice`${toRun(proxwarden('init', [], { 'boot-hold': true, cluster: isOnly ? undefined : cluster }))}${paste}`;
   reporter.report({
     kind: 'note',
     level: 'warn',
     container: null,
     urgent: true,
     title: `${node} needs the boot hold`,
-    text: `${node} has joined with a new installation. Without the boot hold, it can start guests that were failed over while it was off (split-brain); ${next}`,
-    [INTERNAL]: { next, isHarmless: true },
+    text: `${node} has joined with a new installation. Without the boot hold, it can start guests that were failed over while it was off (split-brain)`,
+    next,
+    [INTERNAL]: { isHarmless: true },
   });
 }

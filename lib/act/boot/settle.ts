@@ -8,7 +8,10 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { withOnbootNote } from '../../model/copies/onboot-note.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { onNode } from '../../model/steps/steps.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { advice } from '../../util/advice.ts';
 import { messageOf, orUnknown, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -118,7 +121,7 @@ function reportUnheardStart(
   names: readonly string[],
 ): void {
   const others = listed(absent.map((other) => other.node));
-  const next = `power on ${others} if that has not happened, then run \`proxwarden status\` on ${node}`;
+  const next = advice`power on ${others} if that has not happened, then run ${onNode(node, proxwarden('status'))}`;
   reporter.report({
     kind: 'note',
     level: 'warn',
@@ -126,6 +129,7 @@ function reportUnheardStart(
     urgent: true,
     title: `${node} has started guests without an answer`,
     text: `No alert could be sent for ${formatDuration(MAX_SILENT_SECONDS * 1000)}, so ${node} has started ${listed(names)}. A guest that ${others} had taken over runs with old data`,
-    [INTERNAL]: { next, despiteIsolation: true },
+    next,
+    [INTERNAL]: { despiteIsolation: true },
   });
 }

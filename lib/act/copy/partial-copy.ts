@@ -1,10 +1,12 @@
 /** Deletes or stops copies that exist next to a running original and are incomplete or no longer needed. */
 
-import { destroyPartialCopyCommand } from '../../decide/copies/half-restored.ts';
-import { guestLabel, type GuestRef, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { destroyPartialCopyStep } from '../../decide/copies/half-restored.ts';
+import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { ShellConfig, Target } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import { chained, forNode, guestStep } from '../../model/steps/steps.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { advice, withNext } from '../../util/advice.ts';
 import {
   messageOf,
   PveError,
@@ -106,10 +108,10 @@ export async function discardPartialCopy(
       if (canWait) throw error;
       why = ` (${messageOf(error)})`;
     }
-  op.data.remainsStep = `on ${node}, run \`${guestCommand(guest, 'unlock')} && ${destroyPartialCopyCommand(guest)}\``;
-  op.data.remains = `only root can delete ${guestLabel(guest)}, the leftover of an interrupted restore${why}; ${op.data.remainsStep}`;
+  op.data.remainsStep = advice`on ${node}, run ${forNode(node, chained([guestStep(guest, 'unlock'), destroyPartialCopyStep(guest)]))}`;
+  op.data.remains = `only root can delete ${guestLabel(guest)}, the leftover of an interrupted restore${why}`;
   operations.save(op);
-  return op.data.remains;
+  return withNext({ text: op.data.remains, next: op.data.remainsStep });
 }
 
 /**

@@ -5,7 +5,9 @@ import { rootDigests, rootSettingIssues, unknownRootSettings } from '../../decid
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { advice } from '../../util/advice.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import type { OperationContext } from '../operation/steps.ts';
@@ -36,7 +38,7 @@ export function assertRestoredAsShown(
     throw new BlockedError(
       `${guestLabel(copy)} on ${copy.node} must not start, because it has root-only settings that its backup did not show (${hidden})`,
       {
-        hint: `find out who wrote that backup; then create a new one, or choose one from \`proxwarden backup list ${guest.name}\` for --backup`,
+        hint: advice`find out who wrote that backup; then create a new one, or choose one from ${proxwarden('backup list', guest.name)} for --backup`,
       },
     );
 }

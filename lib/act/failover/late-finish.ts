@@ -15,6 +15,7 @@ import type { Operation } from '../../model/operation.ts';
 import { hasBegun } from '../../model/phase.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { stepsOfWarnings } from '../../model/step-note.ts';
+import { joinAdvice } from '../../util/advice.ts';
 import { LockedError } from '../../util/errors.ts';
 import { formatMoment } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -133,7 +134,7 @@ async function completeAfterPoll(
     { ...own, op: { ...failover, data: { ...failover.data, verifiedAt } } },
     {
       text,
-      followUp: [...stepsOfWarnings(own.op.steps), ...repairs].join('; ') || undefined,
+      followUp: joinAdvice([...stepsOfWarnings(own.op.steps), ...repairs], '; ') || undefined,
       [INTERNAL]: { copy: label, notes: warnings },
     },
   );

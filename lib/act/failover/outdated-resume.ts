@@ -8,6 +8,9 @@ import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import { phaseOf } from '../../model/phase.ts';
 import { emptyGuestState } from '../../model/state/empty-state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { toRun } from '../../model/steps/steps.ts';
+import { advice } from '../../util/advice.ts';
 import { resultingCopy } from '../operation/end.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import type { OperationOutcome } from '../operation/outcome.ts';
@@ -41,6 +44,6 @@ export async function endOnOutdatedView(
   return {
     status: 'failed',
     text: `it cannot be completed, because ${outdatedText(view, entry)}`,
-    next: `run \`proxwarden status ${guest.name}\` to see how to recover`,
+    next: advice`${toRun(proxwarden('status', guest.name))} to see how to recover`,
   };
 }

@@ -4,6 +4,8 @@
  */
 
 import type { FailoverAction } from '../../model/decision.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice } from '../../util/advice.ts';
 import { messageOf, DeferredError } from '../../util/errors.ts';
 import { lostQuorum, NoQuorumError, type OperationContext } from '../operation/steps.ts';
 
@@ -21,7 +23,7 @@ export async function pauseWithoutQuorum(
   const lost = failure instanceof NoQuorumError ? failure : await lostQuorum(context, action.from.cluster);
   if (lost !== null)
     throw new DeferredError(`${op.container}: ${op.id} is waiting for quorum: ${messageOf(lost)}`, {
-      hint: `${lost.isUnknown ? 'check the load of the nodes' : 'bring the failed nodes back online'}; the next \`proxwarden check-and-failover\` with quorum resumes it`,
+      hint: advice`${lost.isUnknown ? 'check the load of the nodes' : 'bring the failed nodes back online'}; the next ${proxwarden('check-and-failover')} with quorum resumes it`,
       cause: lost,
     });
 }

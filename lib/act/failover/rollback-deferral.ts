@@ -6,8 +6,9 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { advice, hintOf, type AdvicePart } from '../../model/remedy.ts';
-import { BlockedError, messageOf, DeferredError, type ProxwardenError } from '../../util/errors.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice, type Advice } from '../../util/advice.ts';
+import { BlockedError, DeferredError, hintOf, messageOf, type ProxwardenError } from '../../util/errors.ts';
 import { copiesAbandonedBy } from '../copy/abandoned.ts';
 import { HiddenClusterError } from '../copy/start/start-gate.ts';
 import { MissingEvidenceError } from '../operation/read-watch.ts';
@@ -61,7 +62,7 @@ function recoverNodeAdvice(
   { inventory, state }: OperationContext,
   target: Target,
   since: number,
-): AdvicePart {
+): Advice | null {
   const fence = fenceForOperation({ inventory, state: state.read(), target, since });
   return (
     advice`bring ${target.node} back online, or ${fence}` ??
@@ -74,12 +75,12 @@ export function deferredError(
   { op }: OperationContext,
   { from }: FailoverAction,
   why: ProxwardenError,
-  todo: AdvicePart,
+  todo: Advice | null,
 ): DeferredError {
   return new DeferredError(
     `${op.container}: cannot roll back ${op.id} yet, so ${copyName(from)} stays stopped: ${messageOf(why)}`,
     {
-      hint: advice`${todo}; the next \`proxwarden check-and-failover\` then starts ${guestLabel(from)} on ${from.node} again`,
+      hint: advice`${todo}; the next ${proxwarden('check-and-failover')} then starts ${guestLabel(from)} on ${from.node} again`,
       cause: why,
     },
   );

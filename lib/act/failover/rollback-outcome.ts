@@ -7,13 +7,14 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Copy, FailoverAction } from '../../model/decision.ts';
 import type { Operation } from '../../model/operation.ts';
 import { stepsAt, isRollbackOfFailure } from '../../model/phase.ts';
-import { hintOf, nextStep } from '../../model/remedy.ts';
 import { stepLabel } from '../../model/step-names.ts';
-import { messageOf } from '../../util/errors.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice, type Advice } from '../../util/advice.ts';
+import { hintOf, messageOf } from '../../util/errors.ts';
 import { copiesAbandonedBy } from '../copy/abandoned.ts';
 import { PeerRecoveryError } from '../copy/start/start-gate.ts';
 import { failedOutcome, isRepeated } from '../operation/failure.ts';
-import { ActionRequiredError, type OperationOutcome } from '../operation/outcome.ts';
+import { ActionRequiredError, stepAfter, type OperationOutcome } from '../operation/outcome.ts';
 import type { OperationContext } from '../operation/steps.ts';
 import { isUnreachableError } from './unreachable-target.ts';
 
@@ -61,14 +62,19 @@ export function revertedOutcome(
   const unverified = stepsAt(op, 'verify').filter(({ status }) => status === 'failed');
   if (unverified.length > copiesAbandonedBy(context).filter(({ unstarted }) => unstarted !== true).length)
     return failedOutcome(context, 'checks', text, failedChecksAdvice(context, action));
-  // Without `next`, a failed step has its advice in its error, or in the alert of its sick node.
+  // Without `next`, a failed step has its advice in its error's hint, or in the alert of its sick node.
   const { repeats } = op.data;
   const needsAdvice = repeats === undefined || repeats.next !== undefined;
-  const next = repairAdvice(op.container, repairOf(op));
+  const hint = stepAfter(cause);
+  const next = hint ?? repairAdvice(op.container, repairOf(op));
   if (action.mode === 'automatic' && needsAdvice && !isRepeated(context, 'source'))
     return failedOutcome(context, 'source', text, next);
-  if (cause instanceof ActionRequiredError) return failedOutcome(context, 'source', text);
-  return { status: 'cancelled', text, ...nextStep(hintOf(cause) ?? adviceIfRepeated(context, action)) };
+  if (cause instanceof ActionRequiredError) return failedOutcome(context, 'source', text, cause.hint);
+  return {
+    status: 'cancelled',
+    text,
+    next: hint ?? hintOf(cause) ?? adviceIfRepeated(context, action) ?? undefined,
+  };
 }
 
 /** Clients may have written to a copy before it was withdrawn, and the source lacks that. */
@@ -85,13 +91,13 @@ function keptDataNotes(op: Operation, { type }: Copy): string[] {
 function adviceIfRepeated(
   { op, state }: OperationContext,
   { mode, sourceAlive }: FailoverAction,
-): string | null {
+): Advice | null {
   if (op.data.repeats !== undefined || !sourceAlive || !isRollbackOfFailure(op)) return null;
   const repair = repairAdvice(op.container, repairOf(op));
   if (mode === 'by-hand') return repair;
   const tries = attemptNumber(state.read().containers[op.container]?.undone, op);
   return mode === 'automatic' && tries >= TRIES_BEFORE_ALERT
-    ? `${repair}; ${stopAttemptsAdvice(op.container)}`
+    ? advice`${repair}; ${stopAttemptsAdvice(op.container)}`
     : null;
 }
 
@@ -99,8 +105,8 @@ function adviceIfRepeated(
 function failedChecksAdvice(
   { op, guest: { name, checks } }: OperationContext,
   { from, target }: FailoverAction,
-): string {
+): Advice {
   if (op.data.wasHealthy === true)
     return `${name} passed its checks on ${from.node}, so look for the cause on ${target.node}`;
-  return `the checks failed on the copy too, so run \`proxwarden check ${name}\` and verify that the ${checks.length === 1 ? 'check is' : 'checks are'} correct`;
+  return advice`the checks failed on the copy too, so run ${proxwarden('check', name)} and verify that the ${checks.length === 1 ? 'check is' : 'checks are'} correct`;
 }

@@ -4,6 +4,8 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { beginRollback, hasRequestedStart, phaseOf } from '../../model/phase.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice } from '../../util/advice.ts';
 import { BlockedError, ReadOnlyStateError, StateError } from '../../util/errors.ts';
 import type { ActContext } from '../operation/context.ts';
 import { isConfirmedFailover } from '../operation/repeat-reads.ts';
@@ -41,7 +43,7 @@ export async function operationsToCancel(context: ActContext, place: Target): Pr
       throw new BlockedError(
         `cannot power on ${place.node}: failover ${id} of ${container} relies on it being fenced`,
         {
-          hint: 'retry when the failover has ended; `proxwarden status` shows its progress',
+          hint: advice`retry when the failover has ended; ${proxwarden('status')} shows its progress`,
         },
       );
   }
@@ -88,7 +90,7 @@ function refuseIfStarted(op: Operation, { node }: Target): void {
     throw new BlockedError(
       `cannot power on ${node}: failover ${op.id} has already requested the start of a copy of ${op.container}`,
       {
-        hint: 'retry when the failover has ended (see `proxwarden status`); if the cluster has no quorum, bring another node online first',
+        hint: advice`retry when the failover has ended (see ${proxwarden('status')}); if the cluster has no quorum, bring another node online first`,
       },
     );
 }

@@ -17,7 +17,9 @@ import type { FenceConfig } from '../../model/inventory/fence.ts';
 import { fenceName, switchesPower } from '../../model/inventory/fence.ts';
 import { memberName, ownMember, peerOf } from '../../model/inventory/mutual.ts';
 import type { Operation } from '../../model/operation.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
 import { askWitness } from '../../observe/nodes/pair.ts';
+import { advice, textOf } from '../../util/advice.ts';
 import { OtherInstanceError, FailedError, InputError, StateError } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -92,7 +94,7 @@ export async function powerOffManually(context: ActContext, request: PowerReques
       return wasOnline ? `${text}${await waitUntilOffline(context, place, driver, seenBy)}` : text;
     }
     if (!driver.proves && trouble === null && read.power !== 'on')
-      return `${node} was asked to shut down (${driver.name}) and no longer responds, which does not prove that it is powered off; ${verifyAndConfirm(context.inventory, place)}`;
+      return `${node} was asked to shut down (${driver.name}) and no longer responds, which does not prove that it is powered off; ${textOf(verifyAndConfirm(context.inventory, place))}`;
     failures.push(
       `${driver.name}: ${trouble ?? 'power-off requested'}, and the power status is ${read.power} (${read.detail})`,
     );
@@ -172,7 +174,7 @@ async function requireConfirmation(
   throw new InputError(
     [`this command powers ${power} ${node}`, ...consequences].join('; ') +
       (yes === undefined ? '' : `; --yes names ${yes}, not ${node}`),
-    { hint: `to confirm, run \`proxwarden fence ${power} ${node} --yes ${node}\`` },
+    { hint: advice`to confirm, run ${proxwarden(`fence ${power}`, node, { yes: node })}` },
   );
 }
 

@@ -3,7 +3,9 @@
  */
 
 import { nodesThatMissedFailover } from '../../decide/copies/outdated-view.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
 import { firstQuorate } from '../../pve/quorate.ts';
+import { advice } from '../../util/advice.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -34,7 +36,7 @@ export async function refuseOutdatedBoot(context: ActContext, { cluster, node }:
   throw new BlockedError(
     `refusing to power on ${node}: it missed the failover of ${listed(names)}, and would gain quorum alone with outdated configs and start guests with old data`,
     {
-      hint: `start ${first} first and wait until it is online; if it cannot boot, run \`proxwarden fence on ${node} --yes ${node} --force\`, wait until ${node} is online, then run \`proxwarden failover ${names.join(' ')}\``,
+      hint: advice`start ${first} first and wait until it is online; if it cannot boot, run ${proxwarden('fence on', node, { yes: node, force: true })}, wait until ${node} is online, then run ${proxwarden('failover', names)}`,
     },
   );
 }

@@ -8,6 +8,8 @@ import { fenceDrivers, readAllPower } from '../../fence/driver.ts';
 import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { textOf } from '../../util/advice.ts';
 import type { ActContext } from '../operation/context.ts';
 import { nodeResponds } from '../operation/steps.ts';
 
@@ -30,7 +32,7 @@ export async function watchPlugs(context: ActContext, { clusters }: Observation)
       const place = nodeKey(target);
       if (waitsForRehearsal(state, place) || !(await misreports(context, target))) return;
       await context.state.update((s) => distrustFences(s, place, context.runtime.clock.now()));
-      const text = `the fence device of ${target.node} reports power off while the node responds; the device is not trusted until \`proxwarden rehearse ${target.node}\` passes`;
+      const text = `the fence device of ${target.node} reports power off while the node responds; the device is not trusted until ${textOf(proxwarden('rehearse', target.node))} passes`;
       context.reporter.report({ kind: 'note', level: 'warn', container: null, text });
     }),
   );

@@ -1,7 +1,9 @@
 /** Cleans up after a Ctrl-C. */
 
 import { setMaxListeners } from 'node:events';
+import { proxwarden } from '../../model/steps/actions.ts';
 import { createTimeoutCache } from '../../observe/checks/timeout-cache.ts';
+import { advice } from '../../util/advice.ts';
 import { DeadlineError, withDeadline } from '../../util/clock.ts';
 import { FailedError } from '../../util/errors.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
@@ -35,7 +37,7 @@ export async function withCleanupSignal<T>(
   } catch (error) {
     if (!(error instanceof DeadlineError)) throw error;
     throw new FailedError(`the cleanup did not finish within ${formatDuration(limitMs)}`, {
-      hint: 'the next `proxwarden check-and-failover` resumes it',
+      hint: advice`the next ${proxwarden('check-and-failover')} resumes it`,
       cause: error,
     });
   }

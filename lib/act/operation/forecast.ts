@@ -5,6 +5,8 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Decision, FailoverAction } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { dataOf, type Operation } from '../../model/operation.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import type { ActContext } from './context.ts';
 import { estimatorFromJournals } from './journals.ts';
@@ -86,14 +88,17 @@ export function reportLeftBehind({ operations, reporter }: ActContext, op: Opera
     kind === 'failover' && createdAt >= op.createdAt && guests.includes(container);
   if (!operations.recent().operations.some(hasBegun)) {
     const isFailback = dataOf(op, 'failover')?.failback === true;
-    const command = isFailback ? `failback ${guests.join(' ')}` : `failover ${guests.join(' ')} --planned`;
-    const next = `to move ${listed(guests)} too, run \`proxwarden ${command}\``;
+    const command = isFailback
+      ? proxwarden('failback', guests)
+      : proxwarden('failover', guests, { planned: true });
+    const next = advice`to move ${listed(guests)} too, run ${command}`;
     reporter.report({
       kind: 'note',
       level: 'warn',
       container: null,
-      text: `the command was interrupted; ProxWarden completes only the move of ${op.container}; ${next}`,
-      [INTERNAL]: { about: { kind: isFailback ? 'not-moved-back' : 'not-moved', guests }, next },
+      text: `the command was interrupted; ProxWarden completes only the move of ${op.container}`,
+      next,
+      [INTERNAL]: { about: { kind: isFailback ? 'not-moved-back' : 'not-moved', guests } },
     });
   }
   outlook.behind = [];

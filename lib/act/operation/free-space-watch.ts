@@ -8,10 +8,11 @@ import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
 import { abortThreshold } from '../../decide/placement/disk-space.ts';
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { StorageStatus } from '../../model/cluster/storage.ts';
-import { INTERNAL } from '../../model/internal.ts';
 import { taskName, type TaskRecord } from '../../model/operation.ts';
+import { forNode, shellStep } from '../../model/steps/steps.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { WithheldError } from '../../pve/http/failure.ts';
+import { advice } from '../../util/advice.ts';
 import { messageOf, PveError, rethrowUnlessExpected, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { formatSize } from '../../util/units.ts';
 import type { OperationContext } from './steps.ts';
@@ -174,15 +175,15 @@ class FreeSpaceWatch {
     if (this.#reported.has('full')) return;
     this.#reported.add('full');
     const title = `${this.place()} ${what}`;
-    const next = `On ${this.#restore.task.node}, run \`journalctl -k -g 'I/O error|read-only'\`, free some space, and restart the affected guests`;
+    const next = advice`on ${this.#restore.task.node}, run ${forNode(this.#restore.task.node, shellStep(`journalctl -k -g 'I/O error|read-only'`, 'none'))}, free some space, and restart the affected guests`;
     reporter.report({
       kind: 'note',
       level: 'warn',
       container: op.container,
       title,
       urgent: true,
-      text: `${title} during a restore. Its other guests may have read-only file systems, even if they show as running. ${next}`,
-      [INTERNAL]: { next },
+      text: `${title} during a restore. Its other guests may have read-only file systems, even if they show as running`,
+      next,
     });
   }
 

@@ -1,6 +1,8 @@
 /** Warns of what an interrupted task has left on a node, and only an operator can delete. */
 
 import { INTERNAL } from '../../model/internal.ts';
+import { shellStep } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { shellWord } from '../../util/text.ts';
 import type { OperationContext } from './steps.ts';
 
@@ -11,16 +13,17 @@ export function reportLeftover(
   { guest, reporter }: Reporting,
   what: string,
   problem: string,
-  next: string,
+  next: Advice,
 ): void {
   reporter.report({
     kind: 'note',
     level: 'warn',
     container: guest.name,
     title: `${guest.name}: ${what}`,
-    text: `${problem}; ${next}`,
+    text: problem,
     urgent: true,
-    [INTERNAL]: { isHarmless: true, next },
+    next,
+    [INTERNAL]: { isHarmless: true },
   });
 }
 
@@ -29,6 +32,6 @@ export function reportIncompleteArchive(context: Reporting, node: string, path: 
     context,
     `incomplete archive on ${node}`,
     'the interrupted backup has left an archive that no job prunes',
-    `to free its space, run \`rm -f ${shellWord(path)}\` there, once ${node} is online`,
+    advice`to free its space, run ${shellStep(`rm -f ${shellWord(path)}`, 'lose-data')} there, once ${node} is online`,
   );
 }

@@ -10,7 +10,10 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { taskName, type StepRecord, type TaskRecord, dataOf } from '../../model/operation.ts';
 import { endOperation } from '../../model/phase.ts';
 import { operationLabel } from '../../model/step-names.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { shellStep } from '../../model/steps/steps.ts';
 import { createdArchive } from '../../pve/task.ts';
+import { advice, textOf } from '../../util/advice.ts';
 import { FailedError, messageOf, ProxwardenError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { shellWord } from '../../util/text.ts';
 import { withCleanupSignal } from './cleanup-signal.ts';
@@ -91,7 +94,7 @@ export function leaveToNextRun(context: OperationContext): never {
   throw new FailedError(
     `${op.id} (${op.container}) was interrupted; the ${taskName(cut.task)} is still running`,
     {
-      hint: `the next \`proxwarden check-and-failover\` waits for the task to finish${upid === null ? '' : `; to stop it, run \`pvesh delete ${shellWord(`/nodes/${node}/tasks/${upid}`)}\``}`,
+      hint: advice`the next ${proxwarden('check-and-failover')} waits for the task to finish${upid === null ? '' : advice`; to stop it, run ${shellStep(`pvesh delete ${shellWord(`/nodes/${node}/tasks/${upid}`)}`, 'none')}`}`,
     },
   );
 }
@@ -160,7 +163,7 @@ async function leftoverLockText(
     const { lock, status } = await (await quorateApi(context, cluster)).guestDetail(node, vmid);
     return lock === null
       ? ''
-      : `, and ${guestLabel({ vmid, type })} is still locked (${lock}); ${unlockAdvice({ node, vmid, type }, status)}`;
+      : `, and ${guestLabel({ vmid, type })} is still locked (${lock}); ${textOf(unlockAdvice({ node, vmid, type }, status))}`;
   } catch (error) {
     if (!(error instanceof ProxwardenError)) throw error;
     return `; cannot check whether ${guestLabel({ vmid, type })} is still locked: ${messageOf(error)}`;

@@ -6,6 +6,8 @@ import { SYSTEM_STORAGE_PATH, type StorageView } from '../../model/cluster/stora
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { TaskRecord } from '../../model/operation.ts';
 import type { PartialBackup, ShellCommand } from '../../model/runtime.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { toRun } from '../../model/steps/steps.ts';
 import { parseSpace, parseThinPool, type Measured, type ThinPool } from '../../shell/thin-pool.ts';
 import { FailedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import type { GuestContext } from './current-copy.ts';
@@ -24,7 +26,7 @@ export async function directoryOf(
   const location = definition?.location;
   if (location?.path === undefined || location.server !== undefined)
     throw new FailedError(`${storage} is not a directory on a node, or the token cannot see it`, {
-      hint: 'run `proxwarden doctor`',
+      hint: toRun(proxwarden('doctor')),
     });
   return location.directory;
 }

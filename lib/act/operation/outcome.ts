@@ -1,11 +1,18 @@
 import type { Arrival } from '../../model/events.ts';
 import type { INTERNAL } from '../../model/internal.ts';
 import type { RollbackCause, Operation } from '../../model/operation.ts';
-import type { Remedy } from '../../model/remedy.ts';
-import { BlockedError, FailedError, messageOf } from '../../util/errors.ts';
+import type { Advice } from '../../util/advice.ts';
+import { BlockedError, FailedError, messageOf, ProxwardenError, PveError } from '../../util/errors.ts';
+import { redactAdvice } from '../../util/redact.ts';
 
 /** Thrown by a step to end the operation quietly, since nothing (more) needs to be done. */
-export class CancelledError extends Error {}
+export class CancelledError extends Error {
+  readonly hint: Advice | undefined;
+  constructor(message: string, options?: ErrorOptions & { readonly hint?: Advice | undefined }) {
+    super(message, options);
+    this.hint = options?.hint;
+  }
+}
 
 /**
  * An operation's outcome, with a one-sentence summary. `cancelled`: everything is as it was. `failed`: not everything
@@ -18,12 +25,11 @@ export interface OperationOutcome {
   /** `text` without the time of the next attempt, which later polls state again. */
   readonly cause?: string;
   /** The operator's next step. */
-  readonly next?: string | undefined;
+  readonly next?: Advice | undefined;
   /** For `done`: the part of `text` that is left for the operator: a repair, or an optional step. */
-  readonly followUp?: string | undefined;
+  readonly followUp?: Advice | undefined;
   readonly [INTERNAL]?: Arrival | undefined;
-  /** The dangerous steps in `next`. */
-  readonly remedies?: Remedy[] | undefined;
+
   /**
    * For `error`: the error state applies only while the guest's node is online. If that node fails, the guest must not
    * stay down because a decision is pending.
@@ -43,7 +49,19 @@ export class UnexpectedResponseError extends FailedError {}
 
 /** The part of an error that goes into the journal. */
 export function errorToCause(error: unknown): RollbackCause {
-  return { cause: messageOf(error), kind: causeKindOf(error) };
+  const hint = stepAfter(error);
+  return {
+    cause: messageOf(error),
+    kind: causeKindOf(error),
+    ...(hint === undefined ? {} : { hint: redactAdvice(hint) }),
+  };
+}
+
+/** The operator's step after this failure. The hint of a failed request knows nothing of the operation. */
+export function stepAfter(error: unknown): Advice | undefined {
+  const hasStep =
+    error instanceof CancelledError || (error instanceof ProxwardenError && !(error instanceof PveError));
+  return hasStep ? error.hint : undefined;
 }
 
 function causeKindOf(error: unknown): RollbackCause['kind'] {
@@ -54,17 +72,17 @@ function causeKindOf(error: unknown): RollbackCause['kind'] {
 }
 
 /** Recreates an error from a journaled cause, so that an interruption does not change the operation's outcome. */
-export function causeToError({ cause, kind }: RollbackCause): Error {
+export function causeToError({ cause, kind, hint }: RollbackCause): Error {
   switch (kind) {
     case 'cancelled':
-      return new CancelledError(cause);
+      return new CancelledError(cause, { hint });
     case 'blocked':
-      return new BlockedError(cause);
+      return new BlockedError(cause, { hint });
     case 'answers':
-      return new UnexpectedResponseError(cause);
+      return new UnexpectedResponseError(cause, { hint });
     case 'person':
-      return new ActionRequiredError(cause);
+      return new ActionRequiredError(cause, { hint });
     case 'failed':
-      return new FailedError(cause);
+      return new FailedError(cause, { hint });
   }
 }

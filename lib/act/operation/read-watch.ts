@@ -12,8 +12,9 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { startingGuests } from '../../model/phase.ts';
-import { advice, type AdvicePart } from '../../model/remedy.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
 import { isInconclusiveRead } from '../../pve/http/failure.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { waitingFor } from '../../util/waits.ts';
@@ -32,7 +33,7 @@ export class AddressInUseError extends RequestEndedError {}
 /** No evidence forbids the start, but some is missing or stale. `ofCopy`: it concerns only the copy and its node. */
 export class MissingEvidenceError extends BlockedError {
   readonly ofCopy: boolean;
-  constructor(message: string, ofCopy = false, hint?: AdvicePart) {
+  constructor(message: string, ofCopy = false, hint?: Advice | null) {
     super(message, { hint });
     this.ofCopy = ofCopy;
   }
@@ -112,7 +113,7 @@ export class ReadWatch<Context extends ActContext> {
     return this.#findResponse(responseFrom, node);
   }
 
-  #findResponse(describe: typeof responseFrom, node: Target): string | null {
+  #findResponse<T>(describe: (...args: Parameters<typeof responseFrom>) => T | null, node: Target): T | null {
     const { inventory, state, operations } = this.context;
     const started = startingGuests(operations.running());
     const responses = this.#observations.map((observation) =>
@@ -127,11 +128,11 @@ export class ReadWatch<Context extends ActContext> {
     const why = this.responseFrom(request) ?? whyRequestIsVoid(request, state.read());
     if (why === null) return;
     await deleteConfirmation(this.context, request);
-    const unpause = state.read().paused === null ? '' : ' and `proxwarden unpause`';
+    const unpause = state.read().paused === null ? '' : advice` and ${proxwarden('unpause')}`;
     const again = failOverIfFailed({ inventory, state: state.read(), target: request, since: request.since });
     const first = this.#findResponse(stepAgainstResponse, request);
     throw new (first === null ? RequestEndedError : AddressInUseError)(`the request is void because ${why}`, {
-      hint: advice`${first === null ? '' : `${first}, then `}run \`proxwarden status\`${unpause}${advice`; ${again}` ?? ''}`,
+      hint: advice`${first === null ? '' : advice`${first}, then `}run ${proxwarden('status')}${unpause}${advice`; ${again}` ?? ''}`,
     });
   }
 }
@@ -163,7 +164,7 @@ export function slowClusterError(
   return new RequestEndedError(
     `the cluster has not responded in time for ${formatDuration(waitedMs)} (${obstacle})`,
     {
-      hint: `check the load and the storages of the nodes, then run \`proxwarden failover ${names.join(' ')}\``,
+      hint: advice`check the load and the storages of the nodes, then run ${proxwarden('failover', names)}`,
     },
   );
 }

@@ -11,7 +11,9 @@ import type { FailoverAction } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasRequestedStart, phaseOf } from '../../model/phase.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
 import { isInconclusiveRead } from '../../pve/http/failure.ts';
+import { advice, stepsOf, type Advice } from '../../util/advice.ts';
 import { BlockedError, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { recoveryOf } from './extend-confirmation.ts';
 import { StoppedForSpaceError } from './free-space-watch.ts';
@@ -152,13 +154,14 @@ function expiredConfirmationError(
 
 /** Advice that ends with a command, so that a request never ends without one. */
 export function withRetryCommand(
-  advice: string | null | undefined,
+  given: Advice | null | undefined,
   guest: string,
   condition = `${guest} is still down`,
-): string {
-  if (advice?.includes('`proxwarden ') === true) return advice;
-  const retry = `if ${condition}, run \`proxwarden failover ${guest}\``;
-  return advice == null || advice === '' ? retry : `${advice}; ${retry}`;
+): Advice {
+  if (given != null && stepsOf(given).some((step) => 'action' in step || step.harm === 'confirm-off'))
+    return given;
+  const retry = advice`if ${condition}, run ${proxwarden('failover', guest)}`;
+  return given == null || given === '' ? retry : advice`${given}; ${retry}`;
 }
 
 /** Adds the next step to a confirmed failover that has not moved its guest. An error state has its own advice. */

@@ -4,6 +4,7 @@
  */
 
 import { taskName, type TaskRecord } from '../../model/operation.ts';
+import { onNode, shellStep, toRun } from '../../model/steps/steps.ts';
 import type { PveApi } from '../../pve/api.ts';
 import type { Freeze } from '../../pve/replies/task-log.ts';
 import { TaskEndedError } from '../../pve/task.ts';
@@ -103,7 +104,7 @@ export async function withReserveWatch<T>(
           )
         : {
             text: `the free space of ${storage} cannot be read (${stop.unread})`,
-            next: `run \`pvesm status\` on ${node}`,
+            next: toRun(onNode(node, shellStep('pvesm status', 'none'))),
           };
     throw new PveError(`the ${taskName(task)} was stopped: ${text}`, {
       outcome: error.outcome,

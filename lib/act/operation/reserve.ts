@@ -17,6 +17,7 @@ import { awaitedBytes } from '../../decide/times/forecast.ts';
 import type { StorageStatus, StorageView } from '../../model/cluster/storage.ts';
 import type { TaskRecord } from '../../model/operation.ts';
 import type { UnsavedRecord } from '../../model/state/nightly.ts';
+import { onNode, shellStep, toRun } from '../../model/steps/steps.ts';
 import { readDiskArchives, type DiskArchives } from '../../observe/backups/disk-archives.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
 import { formatSize } from '../../util/units.ts';
@@ -201,7 +202,9 @@ async function statusOf(
   const api = await quorateApi(context, cluster);
   const status = await api.storageStatus(node, storage, { signal: context.signal });
   if (status === null)
-    throw new FailedError(`${storage} is not active on ${node}`, { hint: `run \`pvesm status\` on ${node}` });
+    throw new FailedError(`${storage} is not active on ${node}`, {
+      hint: toRun(onNode(node, shellStep('pvesm status', 'none'))),
+    });
   return status;
 }
 

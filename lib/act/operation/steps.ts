@@ -13,6 +13,7 @@ import { hasTakenOver } from '../../model/phase.ts';
 import { notedAs, type StepNote } from '../../model/step-note.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { readQuorum } from '../../pve/quorate.ts';
+import { withNext } from '../../util/advice.ts';
 import { FailedError, messageOf, rethrowIfResumable, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import type { ActContext } from './context.ts';
 import { withHeartbeat } from './heartbeat.ts';
@@ -84,7 +85,7 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
     operation: op.id,
     container: op.container,
     step: step.name,
-    note: record.note,
+    note: withNext({ text: record.note, next: record.next }),
     ...(record.result === 'skipped' ? { skipped: true } : {}),
   });
 }

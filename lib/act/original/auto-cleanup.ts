@@ -10,6 +10,9 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { toRun } from '../../model/steps/steps.ts';
+import { advice } from '../../util/advice.ts';
 import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { DAY_MS, formatSize } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -101,8 +104,8 @@ async function remindOfOldCopies(
     const bytes = volumeBytes({ mounts: [...disks] });
     return `${copyName(old)}${bytes === null ? '' : ` (${formatSize(bytes)})`}: ${stays ?? ''}`;
   });
-  const next = `Run \`proxwarden cleanup ${name} --dry-run\`, which shows how to delete them`;
-  const text = `${KEPT}${copies.join('; ')}. ${next}`;
+  const next = advice`${toRun(proxwarden('cleanup', name, { 'dry-run': true }))}, which shows how to delete them`;
+  const text = `${KEPT}${copies.join('; ')}`;
   const title = `${name}: old copies need manual cleanup`;
   reporter.report({
     kind: 'note',
@@ -110,6 +113,7 @@ async function remindOfOldCopies(
     container: name,
     title,
     text,
-    [INTERNAL]: { about: { kind: 'old-copies', omitted: [KEPT] }, next },
+    next,
+    [INTERNAL]: { about: { kind: 'old-copies', omitted: [KEPT] } },
   });
 }

@@ -4,14 +4,16 @@
  */
 
 import { copyName } from '../../decide/copies/names.ts';
-import { mayBeBackupLock, thawCommand, unlockAdvice } from '../../model/cluster/backup-lock.ts';
+import { mayBeBackupLock, thawStep, unlockAdvice } from '../../model/cluster/backup-lock.ts';
 import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import { onNode } from '../../model/steps/steps.ts';
 import { NOT_THAWED_MARK } from '../../shell/scripts.ts';
+import { advice } from '../../util/advice.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { plainText } from '../../util/text.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -20,7 +22,7 @@ import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { runShellCommand, shellOf } from '../operation/shell.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
-import { withStep, type ReconcileFinding } from './finding.ts';
+import { type ReconcileFinding } from './finding.ts';
 
 type CopyLocation = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
 
@@ -45,11 +47,14 @@ export function staleLockFinding(
     return {
       container: guest.name,
       ...(isEmpty
-        ? withStep(`${empty}; the VM is still locked`, `${unlocking}, then ProxWarden stops the process`)
-        : withStep(
-            `${what}, so it cannot be ${copy.type === 'qemu' ? '' : 'started, '}stopped or backed up`,
-            unlocking,
-          )),
+        ? {
+            text: `${empty}; the VM is still locked`,
+            next: advice`${unlocking}, then ProxWarden stops the process`,
+          }
+        : {
+            text: `${what}, so it cannot be ${copy.type === 'qemu' ? '' : 'started, '}stopped or backed up`,
+            next: unlocking,
+          }),
       act: null,
       isHarmless: !isEmpty,
     };
@@ -93,7 +98,8 @@ export async function removeBackupLock(
       kind: 'note',
       level: 'warn',
       container: context.op.container,
-      text: `${guestLabel({ vmid, type })} was ${plainText(output, 300)}; if it does not respond, run \`${thawCommand(vmid)}\` on ${node}`,
+      text: `${guestLabel({ vmid, type })} was ${plainText(output, 300)}`,
+      next: advice`if it does not respond, run ${onNode(node, thawStep(vmid))}`,
     });
   return `${guestLabel({ vmid, type })} on ${node} is unlocked`;
 }

@@ -1,15 +1,14 @@
 /** A problem with an older copy, and how to fix it. */
 
-import type { Advice } from '../../model/remedy.ts';
+import type { Advice } from '../../util/advice.ts';
 import type { ActContext } from '../operation/context.ts';
 
 export interface ReconcileFinding {
   readonly container: string;
   readonly text: string;
-  /** The part of `text` with which its alert begins, because it tells the operator what to do. */
-  readonly next?: string | undefined;
-  /** The dangerous steps in `next`. */
-  readonly remedies?: Advice['remedies'] | undefined;
+  /** The operator's step. */
+  readonly next?: Advice | undefined;
+
   /** Two copies are running, or are about to. This must be alerted even if it is being fixed. */
   readonly loud?: boolean;
   /** Two copies are running, and only an operator may stop one. That comes before any other problem of the guest. */
@@ -30,9 +29,4 @@ export interface ReconcileFinding {
   readonly isDuplicate?: true;
   /** The fix prevents a second running copy (split-brain), so it applies even during a pause or maintenance. */
   readonly neverTwo?: boolean | undefined;
-}
-
-/** The fields of a finding that ends with a step for the operator. */
-export function withStep(problem: string, next: string): Pick<ReconcileFinding, 'text' | 'next'> {
-  return { text: `${problem}; ${next}`, next };
 }

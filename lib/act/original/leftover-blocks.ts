@@ -3,15 +3,16 @@
 import { type Copies } from '../../decide/copies/find-copies.ts';
 import { findGuard, type GuardParts } from '../../decide/copies/ha-guard.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { parseOnbootNote } from '../../model/copies/onboot-note.ts';
 import type { Copy } from '../../model/decision.ts';
-import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { guestStep, onNode } from '../../model/steps/steps.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { advice } from '../../util/advice.ts';
 import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
@@ -110,8 +111,8 @@ async function reportMissedStart(
   const { onboot, status } = await api.guestDetail(at.node, at.vmid, { signal });
   if (!onboot || status !== 'stopped') return;
   const title = `${guestLabel(at)} was kept from starting`;
-  const next = `to start it, run \`${guestCommand(at, 'start')}\` on ${at.node}`;
-  const text = `${guestLabel(at)} could not be told from an old copy while ${at.node} was down; ${next}`;
+  const next = advice`to start it, run ${onNode(at.node, guestStep(at, 'start'))}`;
+  const text = `${guestLabel(at)} could not be told from an old copy while ${at.node} was down`;
   reporter.report({
     kind: 'note',
     level: 'warn',
@@ -119,7 +120,7 @@ async function reportMissedStart(
     title,
     text,
     urgent: true,
-    [INTERNAL]: { next },
+    next,
   });
 }
 

@@ -2,7 +2,7 @@
 
 import { attemptOf, type Copies } from '../../decide/copies/find-copies.ts';
 import { copyName, copyKey } from '../../decide/copies/names.ts';
-import { guestLabel, isTask, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { guestLabel, isTask } from '../../model/cluster/guest-kind.ts';
 import { detailOf, detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { isUnread } from '../../model/cluster/last-task.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -12,11 +12,13 @@ import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import { hasTakenOver } from '../../model/phase.ts';
+import { guestStep, onNode } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { removeUnstarted } from '../copy/remove.ts';
 import type { ActContext } from '../operation/context.ts';
 import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type Step } from '../operation/steps.ts';
-import { withStep, type ReconcileFinding } from './finding.ts';
+import { type ReconcileFinding } from './finding.ts';
 import { writeOnboot } from './missing-onboot.ts';
 import { moveConfigBack } from './move-config.ts';
 import { removedNodeFinding, partialRestoreFinding } from './partial-restores.ts';
@@ -33,9 +35,9 @@ export function unstartedCopyFinding(
   observation: Observation,
 ): ReconcileFinding {
   const key = copyName(pending, guest.cluster);
-  const toFinding = (text: string, next?: string): ReconcileFinding => ({
+  const toFinding = (text: string, next?: Advice): ReconcileFinding => ({
     container: guest.name,
-    ...(next === undefined ? { text: `${key} ${text}` } : withStep(`${key} ${text}`, next)),
+    ...(next === undefined ? { text: `${key} ${text}` } : { text: `${key} ${text}`, next }),
     act: null,
     isHarmless: detailOfCopy(observation, pending)?.status === 'stopped',
   });
@@ -64,7 +66,7 @@ export function unstartedCopyFinding(
   if (detail !== undefined && isRetired(detail))
     return toFinding(
       `was being replaced by the restore of ${pending.operation ?? '?'}, which was interrupted`,
-      `once no restore of ${guestLabel(pending)} is running, run \`${guestCommand(pending, 'unlock')}\` on ${node}`,
+      advice`once no restore of ${guestLabel(pending)} is running, run ${onNode(node, guestStep(pending, 'unlock'))}`,
     );
   if (detail !== undefined && parseLineage(detail.description) === null)
     return partialRestoreFinding(context, guest, { remains: attempt ?? pending, detail, op });
@@ -177,10 +179,8 @@ export function wronglyRetiredFinding(
   if (!wasUnsuccessful)
     return {
       container: guest.name,
-      ...withStep(
-        text,
-        `if no newer copy is in use, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${node} and remove the tag ${RETIRED_TAG}`,
-      ),
+      text,
+      next: advice`if no newer copy is in use, run ${onNode(node, guestStep(current, 'set', '--onboot 1'))} and remove the tag ${RETIRED_TAG}`,
       act: null,
     };
   const onboot = guest.failover.autostart === 'proxwarden' ? null : op.data.onboot;

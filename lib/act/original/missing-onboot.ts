@@ -3,13 +3,16 @@
 import type { Copies } from '../../decide/copies/find-copies.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { onbootReturnObstacle } from '../../decide/copies/onboot-return.ts';
-import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { RETIRED_TAG } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { guestStep, onNode } from '../../model/steps/steps.ts';
+import { advice } from '../../util/advice.ts';
 import { setConfig } from '../operation/read-back.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -74,11 +77,11 @@ export function withheldOnbootFinding(
     };
   if (record.onbootBefore === 'on')
     return restoreOnbootFinding(guest, current, `${what}; planned action: set onboot=1`);
-  const next = `To enable autostart, run \`${guestCommand(current, 'set', '--onboot 1')}\` on ${current.node}`;
+  const next = advice`to enable autostart, run ${onNode(current.node, guestStep(current, 'set', '--onboot 1'))}`;
   return {
     container: guest.name,
-    next,
-    text: `${what}. The previous value is unknown. ${next}; to keep onboot=0, run \`proxwarden ack ${guest.name}\``,
+    text: `${what}. The previous value is unknown`,
+    next: advice`${next}; to keep onboot=0, run ${proxwarden('ack', guest.name)}`,
     act: null,
     isHarmless: true,
   };

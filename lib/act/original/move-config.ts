@@ -6,16 +6,18 @@
 
 import { knownMacs, NO_MACS, macMismatch } from '../../decide/backups/identity.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { configMoveObstacles, moveBackCommand, movedPaths } from '../../decide/copies/same-vmid.ts';
+import { configMoveObstacles, moveBackStep, movedPaths } from '../../decide/copies/same-vmid.ts';
 import { isFresh } from '../../decide/proof/evidence.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { lineageMatchesGuest, parseLineage } from '../../model/copies/lineage.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
 import type { StepNote } from '../../model/step-note.ts';
+import { toRun } from '../../model/steps/steps.ts';
 import { withGuestDetails } from '../../observe/cluster/view-details.ts';
 import { clusterView } from '../../observe/cluster/view.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { configFacts, configFromText, type ConfigFacts } from '../../pve/replies/parse.ts';
+import { advice } from '../../util/advice.ts';
 import {
   BlockedError,
   FailedError,
@@ -146,7 +148,7 @@ export async function moveConfigBack(
     throw new BlockedError(
       `vmid ${vmid} is in use on ${at}, so the config of ${op.container} stays in ${movedConfigText(context)}`,
       {
-        hint: `when the vmid is free, run \`${moveBackCommand(moved, vmid)}\` on any node`,
+        hint: advice`when the vmid is free, run ${moveBackStep(moved, vmid)} on any node`,
       },
     );
   operations.assertLease(op);
@@ -164,7 +166,7 @@ export async function moveConfigBack(
     if (error.outcome === 'not-sent')
       throw new BlockedError(
         `${messageOf(error)}; the config of ${op.container} stays in ${movedConfigText(context)}`,
-        { hint: `run \`${moveBackCommand(moved, vmid)}\` on any node`, cause: error },
+        { hint: advice`${toRun(moveBackStep(moved, vmid))} on any node`, cause: error },
       );
     cause = error;
   }

@@ -2,12 +2,14 @@
 
 import { deletionAdvice, isBareVm, isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { copyName } from '../../decide/copies/names.ts';
-import { configPath, guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { AbandonedCopy } from '../../model/copies/abandoned-copy.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import type { StepNote } from '../../model/step-note.ts';
+import { guestStep, onNode, shellStep } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { recordAttempt } from '../copy/abandoned.ts';
 import { setCopyAside } from '../copy/config-aside.ts';
@@ -20,7 +22,7 @@ import { readCopy } from '../copy/restore/restore-once.ts';
 import type { ActContext } from '../operation/context.ts';
 import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
-import { withStep, type ReconcileFinding } from './finding.ts';
+import { type ReconcileFinding } from './finding.ts';
 import { SET_ASIDE_STEP } from './set-aside.ts';
 
 /**
@@ -53,7 +55,8 @@ export function partialRestoreFinding(
   if (op === undefined || isOwnVmid || !canDelete || remains.unproven === true)
     return {
       container: guest.name,
-      ...withStep(what, deletionAdvice(detail, isOwnVmid)),
+      text: what,
+      next: deletionAdvice(detail, isOwnVmid),
       act: null,
       isHarmless: true,
     };
@@ -74,15 +77,16 @@ function placeholderFinding(
   guest: ProtectedGuest,
   { remains, detail, what }: { remains: AbandonedCopy; detail: GuestDetail; what: string },
 ): ReconcileFinding {
-  const toFinding = (advice: string): ReconcileFinding => ({
+  const toFinding = (next: Advice): ReconcileFinding => ({
     container: guest.name,
-    ...withStep(what, advice),
+    text: what,
+    next,
     act: null,
     isHarmless: true,
   });
   if (detail.lock !== null)
     return toFinding(
-      `once no restore of ${guestLabel(detail)} is running, run \`${guestCommand(detail, 'unlock')}\` on ${detail.node}; do not delete it, because its permissions would be deleted too`,
+      advice`once no restore of ${guestLabel(detail)} is running, run ${onNode(detail.node, guestStep(detail, 'unlock'))}; do not delete it, because its permissions would be deleted too`,
     );
   if (!isHalfRestored(detail)) return toFinding(deletionAdvice(detail, true));
   return {
@@ -148,10 +152,8 @@ export function removedNodeFinding(guest: ProtectedGuest, copy: AbandonedCopy): 
   const { node } = copy;
   return {
     container: guest.name,
-    ...withStep(
-      `${copyName(copy, guest.cluster)} is left over from ${copy.operation ?? '?'}, and ${node} is no longer in the cluster`,
-      `make sure that ${node} stays powered off, then run \`rm /etc/pve/${configPath(node, copy)}\` on another node`,
-    ),
+    text: `${copyName(copy, guest.cluster)} is left over from ${copy.operation ?? '?'}, and ${node} is no longer in the cluster`,
+    next: advice`make sure that ${node} stays powered off, then run ${shellStep(`rm /etc/pve/${configPath(node, copy)}`, 'lose-data')} on another node`,
     act: null,
     isHarmless: true,
   };

@@ -7,6 +7,7 @@ import { isProofSufficient, proofOf, stepsToRaiseProof } from '../../decide/proo
 import { apiResponds, isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { FailoverAction, Copy } from '../../model/decision.ts';
+import { joinAdvice } from '../../util/advice.ts';
 import { BlockedError } from '../../util/errors.ts';
 import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import type { OperationContext } from '../operation/steps.ts';
@@ -53,7 +54,7 @@ export async function proveOtherCopiesOff(
     const text = proofText(proof, other, guest.cluster);
     if (!isProofSufficient(proof, guest.failover))
       throw new BlockedError(insufficientProofText(proof, other, guest), {
-        hint: stepsToRaiseProof(proof, guest.failover).join('; '),
+        hint: joinAdvice(stepsToRaiseProof(proof, guest.failover), '; '),
       });
     message.push(text);
     if (other === action.from) isOff = proof.level === 3;

@@ -9,6 +9,7 @@ import type { Assessment } from '../../decide/decision-input.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
+import { textOf } from '../../util/advice.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { removeReusableCopy } from '../copy/reusable.ts';
 import type { ActContext } from '../operation/context.ts';
@@ -39,7 +40,7 @@ export function reusableCopyFinding(
   const key = copyName(kept, guest.cluster);
   return {
     container: guest.name,
-    text: `${key} was restored by ${operation} but never started, and cannot be reused (${why}); planned action: delete it`,
+    text: `${key} was restored by ${operation} but never started, and cannot be reused (${textOf(why)}); planned action: delete it`,
     act: reconcileAction(
       guest,
       `delete ${key}, which was never started`,

@@ -5,10 +5,12 @@
 
 import { IGNORED_AFTER_MS } from '../../decide/health/shutting-down.ts';
 import { probesPass } from '../../decide/health/verdict.ts';
-import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { StepRecord } from '../../model/operation.ts';
+import { guestStep, onNode } from '../../model/steps/steps.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { advice } from '../../util/advice.ts';
 import { FailedError, orUnknown } from '../../util/errors.ts';
 import { pollUntil } from '../../util/poll.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
@@ -48,7 +50,7 @@ export async function waitForSlowShutdown(
   throw new FailedError(
     `${guestLabel(copy)} on ${node} has not shut down within ${formatDuration(limitMs)}, and fails its checks`,
     {
-      hint: `check the console of ${guestLabel(copy)}. If it hangs, run \`${guestCommand(copy, 'stop')}\` on ${node}, which gives it no time to save its data. Once it is off, run \`${guestCommand(copy, 'start')}\` on ${node}`,
+      hint: advice`check the console of ${guestLabel(copy)}. If it hangs, run ${onNode(node, guestStep(copy, 'stop'))}, which gives it no time to save its data. Once it is off, run ${onNode(node, guestStep(copy, 'start'))}`,
     },
   );
 }

@@ -9,16 +9,18 @@ import { findGuard } from '../../decide/copies/ha-guard.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { proofOf } from '../../decide/proof/proof.ts';
 import { switchOff } from '../../decide/remedies/failed-node.ts';
-import { removeBlockCommand } from '../../decide/remedies/ha-entries.ts';
-import { guestLabel, haSid, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { removeBlockStep } from '../../decide/remedies/ha-entries.ts';
+import { guestLabel, haSid } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Proof } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { hasTakenOver } from '../../model/phase.ts';
+import { guestStep, onNode } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import type { ActContext } from '../operation/context.ts';
-import { withStep, type ReconcileFinding } from './finding.ts';
+import { type ReconcileFinding } from './finding.ts';
 
 type Context = Pick<ActContext, 'inventory' | 'operations' | 'runtime' | 'state'>;
 
@@ -56,9 +58,9 @@ export function keptStoppedFinding(
   const { node } = current;
   const what = `${copyName(current, guest.cluster)} is kept stopped although ${node} is back online, because ${partial.node} failed while ${partial.operation ?? 'another run'} was restoring ${guestLabel(partial)} on it`;
   const todo = isOperationAbandoned(context, partial)
-    ? `the guest starts once ${partial.node} is back online or fenced; ${powerOffHint(context, guest, partial, observation)}`
-    : `if no other ProxWarden host is working on this guest, run \`${removeBlockCommand(haSid(current))}\` and \`${guestCommand(current, 'start')}\` on ${node}`;
-  return { container: guest.name, ...withStep(what, todo), act: null };
+    ? advice`the guest starts once ${partial.node} is back online or fenced; ${powerOffHint(context, guest, partial, observation)}`
+    : advice`if no other ProxWarden host is working on this guest, run ${removeBlockStep(haSid(current))} and ${onNode(node, guestStep(current, 'start'))}`;
+  return { container: guest.name, text: what, next: todo, act: null };
 }
 
 function isOperationAbandoned({ operations }: Context, { operation }: Copy): boolean {
@@ -87,10 +89,10 @@ function powerOffHint(
   guest: ProtectedGuest,
   partial: Copy,
   observation: Observation,
-): string {
+): Advice {
   const { node } = partial;
   return (
-    switchOff({ inventory: context.inventory, observation }, partial)?.text ??
+    switchOff({ inventory: context.inventory, observation }, partial) ??
     proofAt(context, guest, partial, observation).raise[0] ??
     `bring ${node} back online`
   );

@@ -1,10 +1,12 @@
 /** With `same-vmid`, a move leaves disks without a config. Only a listing of the storages finds them. */
 
-import { gateCause, stopAt, stoppingGate, withRemedy } from '../../decide/gate.ts';
+import { gateCause, stopAt, stoppingGate } from '../../decide/gate.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Decision } from '../../model/decision.ts';
 import type { State } from '../../model/state/state.ts';
+import { onNode, shellStep } from '../../model/steps/steps.ts';
 import { readOldDisks } from '../../observe/cluster/old-disks.ts';
+import { advice, joinAdvice } from '../../util/advice.ts';
 import { orUnknown } from '../../util/errors.ts';
 import { shellWord } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
@@ -27,12 +29,15 @@ export async function withOldDisks(
     .filter(({ volume }) => full.includes(`${guest.cluster}/${volume.node}`))
     .map(
       ({ volume: { volid, node, size } }) =>
-        `${volid} (${formatSize(size)}) is left from an earlier copy; if you do not need its data, run \`pvesm free ${shellWord(volid)}\` on ${node}`,
+        advice`${volid} (${formatSize(size)}) is left from an earlier copy; if you do not need its data, run ${onNode(node, shellStep(`pvesm free ${shellWord(volid)}`, 'lose-data'))}`,
     );
-  const advised = withRemedy(
-    gate,
-    steps.length > 0 ? `${steps.join('; ')}. Otherwise ${gate.flip}` : [gate.flip, ...problems].join('; '),
-  );
+  const advised = {
+    ...gate,
+    flip:
+      steps.length > 0
+        ? advice`${joinAdvice(steps, '; ')}. Otherwise ${gate.flip}`
+        : joinAdvice([gate.flip, ...problems], '; '),
+  };
   const gates = decision.gates.map((other) => (other === gate ? advised : other));
   return stopAt(decision, 'blocked', advised, gates);
 }

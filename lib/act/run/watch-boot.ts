@@ -8,15 +8,18 @@ import { clustersOf } from '../../decide/copies/clusters-and-vmids.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { storedGuests } from '../../decide/copies/removed-guests.ts';
 import { stopCopyByPower } from '../../decide/remedies/running-node.ts';
-import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { ONBOOT_DELAY_SECONDS } from '../../model/cluster/onboot-delay.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { chained, forNode, guestStep } from '../../model/steps/steps.ts';
 import { pingNode } from '../../observe/nodes/node-ping.ts';
 import type { PveApi } from '../../pve/api.ts';
+import { advice, textOf, type Advice } from '../../util/advice.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
@@ -105,7 +108,7 @@ export async function planBootWatch(
     const atConsole = `at the console of ${place.node}, stop each of these guests that may have moved, and set onboot=0 on it`;
     if (!keepPower)
       throw new BlockedError(`refusing to power on ${place.node}: ${doubt}`, {
-        hint: `repeat this command when ${unseen} responds; otherwise, for ${place.node}, ${offlineRepairHint(place, atConsole)}`,
+        hint: advice`repeat this command when ${unseen} responds; otherwise, for ${place.node}, ${offlineRepairHint(place, atConsole)}`,
       });
     note(
       context,
@@ -158,7 +161,7 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
       const isStuck = hasStuckCopy(exposed);
       if (isStuck && mayCut && isPending) throw await cutPower(context, watch, exposed);
       if (isStuck && !wasStuck)
-        note(context, `${problemText(place, exposed)}; ${consoleSteps(place, exposed)}`);
+        note(context, `${problemText(place, exposed)}; ${textOf(consoleSteps(place, exposed))}`);
     } else if ((await pingNode(runtime, hostIn(endpoint), signal)) !== true) offNetworkAt = polledAt;
     const isLastChance = !hasStartedGuests && isDelayEnding(watch, clock.now() - offNetworkAt, isPending);
     if (mayCut && isLastChance && exposed?.length !== 0) throw await cutPower(context, watch, exposed);
@@ -166,7 +169,7 @@ export async function watchBoot(context: ActContext, watch: BootWatch): Promise<
       throw new FailedError(
         `${place.node} has been powered on for ${formatDuration(WATCH_MS)}, and may start the old copies of ${names}: ${problemText(place, exposed)}`,
         {
-          hint: `${consoleSteps(place, exposed)}; or ${stopCopyByPower(context.inventory, place)}`,
+          hint: advice`${consoleSteps(place, exposed)}; or ${stopCopyByPower(context.inventory, place)}`,
         },
       );
     await clock.sleep(
@@ -252,8 +255,8 @@ async function cutPower(
   );
 }
 
-function offlineRepairHint({ node }: Target, atConsole: string): string {
-  return `unplug its network cable and run \`proxwarden fence on ${node} --yes ${node} --keep-power\`; ${atConsole}; then reconnect the cable`;
+function offlineRepairHint({ node }: Target, atConsole: Advice): Advice {
+  return advice`unplug its network cable and run ${proxwarden('fence on', node, { yes: node, 'keep-power': true })}; ${atConsole}; then reconnect the cable`;
 }
 
 function problemText({ node }: Target, exposed: readonly ExposedCopy[] | null): string {
@@ -269,15 +272,15 @@ function problemText({ node }: Target, exposed: readonly ExposedCopy[] | null): 
     .join('; ');
 }
 
-function consoleSteps({ node }: Target, exposed: readonly ExposedCopy[] | null): string {
+function consoleSteps({ node }: Target, exposed: readonly ExposedCopy[] | null): Advice {
   if (exposed === null || exposed.length === 0)
     return `at the console of ${node}, stop the failed-over guests and set onboot=0 on them`;
   const commands = exposed.flatMap(({ copy }) => [
-    guestCommand(copy, 'unlock'),
-    guestCommand(copy, 'set', '--onboot 0'),
-    guestCommand(copy, 'stop'),
+    guestStep(copy, 'unlock'),
+    guestStep(copy, 'set', '--onboot 0'),
+    guestStep(copy, 'stop'),
   ]);
-  return `at the console of ${node}, run \`${commands.join('; ')}\``;
+  return advice`at the console of ${node}, run ${forNode(node, chained(commands, '; '))}`;
 }
 
 function note({ reporter }: ActContext, text: string): void {

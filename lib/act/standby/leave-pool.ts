@@ -8,9 +8,11 @@
 
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { heldAt } from '../../model/cluster/privileges.ts';
-import { DRILL_POOL, leavePoolCommand } from '../../model/cluster/roles.ts';
+import { DRILL_POOL, leavePoolStep } from '../../model/cluster/roles.ts';
 import type { AttemptCopy } from '../../model/copies/attempt-copy.ts';
 import { warning, type StepNote } from '../../model/step-note.ts';
+import { toRun } from '../../model/steps/steps.ts';
+import { advice } from '../../util/advice.ts';
 import { messageOf, rethrowUnlessRequestFailed } from '../../util/errors.ts';
 import { runShellCommand } from '../operation/shell.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
@@ -23,7 +25,7 @@ export async function leaveTestPool(context: OperationContext, copy: AttemptCopy
   const shell = inventory.clusters[cluster]?.shell ?? null;
   const left = `${guestLabel(copy)} was removed from the pool ${DRILL_POOL}`;
   const stays = `${guestLabel(copy)} is still in the test pool, where the token has extra privileges`;
-  const next = `run \`${leavePoolCommand(vmid)}\` on a node`;
+  const next = advice`${toRun(leavePoolStep(vmid))} on a node`;
   try {
     if (shell !== null) {
       const what = `removal of ${guestLabel(copy)} from the pool ${DRILL_POOL}`;

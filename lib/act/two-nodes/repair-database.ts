@@ -90,15 +90,14 @@ function reportRepair(
     lost.length === 0
       ? undefined
       : Object.keys(files).length === 0
-        ? 'Delete those files or guests again.'
-        : `Compare the files in ${dir} on ${node} with those in /etc/pve (docs/two-nodes.md).`;
+        ? 'delete those files or guests again'
+        : `compare the files in ${dir} on ${node} with those in /etc/pve (docs/two-nodes.md)`;
   const text = [
     `Both nodes have had quorum alone, so Proxmox VE has replaced /etc/pve of ${node} with that of ${peer}.`,
     ...sentence('ProxWarden has put back the config of', restored.map(nameOf)),
     ...sentence('To prevent split-brain, it has set onboot=0 for', blocked.map(nameOf)),
     ...sentence(`Changes that were made on ${node} are lost in`, lost),
     ...displaced.map(({ copy }) => `${nameOf(copy)} has no config, because ${peer} has used its vmid.`),
-    ...(next === undefined ? [] : [next]),
   ].join(' ');
   reporter.report({
     kind: 'note',
@@ -107,7 +106,8 @@ function reportRepair(
     title: `the configs of ${peer} have replaced those of ${node}`,
     text,
     ...(lost.length === 0 ? {} : { urgent: true }),
-    [INTERNAL]: { next, ...(displaced.length === 0 ? { isHarmless: true } : {}) },
+    next,
+    [INTERNAL]: displaced.length === 0 ? { isHarmless: true } : {},
   });
 }
 

@@ -1,6 +1,7 @@
 /** Applies edits to the files of an inventory. */
 
 import { EditRefusedError, withEdits, type Edit } from '../../inventory/edit.ts';
+import { textOf } from '../../util/advice.ts';
 import { groupBy } from '../../util/lists.ts';
 import { readRegularText } from '../../util/read-file.ts';
 import { writeOutputFile } from '../terminal/output-file.ts';
@@ -22,7 +23,7 @@ export function whyNotEditable(edits: readonly FileEdit[]): string | null {
     return null;
   } catch (error) {
     if (!(error instanceof EditRefusedError)) throw error;
-    return `${error.message}; ${error.hint}`;
+    return `${error.message}; ${textOf(error.hint)}`;
   }
 }
 

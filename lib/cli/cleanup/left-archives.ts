@@ -13,7 +13,9 @@ import { archiveOf } from '../../model/cluster/volid.ts';
 import { isKeptArchive } from '../../model/copies/kept-archive.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { chained } from '../../model/steps/steps.ts';
 import { readUnprunedBackups } from '../../observe/backups/deleted-copies.ts';
+import { textOf } from '../../util/advice.ts';
 import { orUnknown } from '../../util/errors.ts';
 import { sum } from '../../util/lists.ts';
 import { counted, shellWord } from '../../util/text.ts';
@@ -40,7 +42,7 @@ export async function unprunedLines(
       // `leftArchiveLines` names these.
       if (found.storage === guest.backup.copy?.from) continue;
       const { text, fix, commands } = unprunedAdvice(found);
-      lines.push(`${guest.name}: ${text}; ${fix} \`${commands.join(' && ')}\``);
+      lines.push(`${guest.name}: ${text}; ${textOf(fix)} ${textOf(chained(commands))}`);
     }
   }
   return lines;

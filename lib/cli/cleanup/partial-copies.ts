@@ -5,6 +5,7 @@ import { deletionAdvice, isHalfRestored } from '../../decide/copies/half-restore
 import type { LeftoverInput } from '../../decide/leftovers/cleanup.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { textOf } from '../../util/advice.ts';
 
 /** Leaves out the original's vmid, whose deletion would take its permissions with it. */
 export function partialCopyLines({ guest, copies, observation, state }: LeftoverInput): string[] {
@@ -12,7 +13,7 @@ export function partialCopyLines({ guest, copies, observation, state }: Leftover
     const detail = detailOfCopy(observation, copy);
     const isOwn = copy.vmid !== guest.vmid && isAttempt(copy, state.containers[guest.name]);
     return isOwn && detail !== undefined && detail.lock !== null && isHalfRestored(detail)
-      ? `${guest.name}: ${guestLabel(copy)} on ${copy.node} is left over from an interrupted restore, and is kept because only root can unlock it; ${deletionAdvice(detail, false)}`
+      ? `${guest.name}: ${guestLabel(copy)} on ${copy.node} is left over from an interrupted restore, and is kept because only root can unlock it; ${textOf(deletionAdvice(detail, false))}`
       : [];
   });
 }

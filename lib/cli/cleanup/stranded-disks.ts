@@ -5,6 +5,7 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOf, guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Operation } from '../../model/operation.ts';
+import { textOf } from '../../util/advice.ts';
 
 export function strandedDiskLines(
   name: string,
@@ -27,7 +28,7 @@ export function strandedDiskLines(
     const left = op.data.overwritten.volids.filter(isUnused);
     return left.length === 0
       ? []
-      : `${name}: a failed failback has left the old disks of ${guestLabel(old)} without a config, unless you have deleted them since; ${freeDisksAdvice(old.node, left)}`;
+      : `${name}: a failed failback has left the old disks of ${guestLabel(old)} without a config, unless you have deleted them since; ${textOf(freeDisksAdvice(old.node, left))}`;
   });
   return [...new Set(lines)];
 }

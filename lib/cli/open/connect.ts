@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { movedEndpoints } from '../../decide/nodes/moved-endpoints.ts';
 import { readSecret, readToken } from '../../inventory/secrets.ts';
-import { newTokenCommand } from '../../model/cluster/token-advice.ts';
+import { newTokenStep } from '../../model/cluster/token-advice.ts';
 import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
 import type { Cluster, Inventory } from '../../model/inventory/inventory.ts';
 import type { Runtime } from '../../model/runtime.ts';
@@ -14,6 +14,7 @@ import { identityOf, type PveCredentials } from '../../pve/http/login.ts';
 import { readMembersIfNode } from '../../state/directory/members.ts';
 import { openLostCalls } from '../../state/polls/lost-calls.ts';
 import { readablePath } from '../../system/shared-files.ts';
+import { textOf } from '../../util/advice.ts';
 import { InputError } from '../../util/errors.ts';
 import { shellWord } from '../../util/text.ts';
 import type { Invocation } from '../command.ts';
@@ -100,7 +101,7 @@ export async function connectCluster(
 /** Git ignores the token, so every further clone lacks it. A new token would revoke the one that cron uses. */
 async function lostTokenAdvice(cluster: Cluster, runtime: Runtime): Promise<string> {
   const restore = "restore the token's file with mode 600";
-  const replace = `${restore}, or replace the token with \`${newTokenCommand(cluster.name)}\``;
+  const replace = `${restore}, or replace the token with ${textOf(newTokenStep(cluster.name))}`;
   if (!lacksTokenFile(cluster)) return replace;
   // A poll with a cached inventory does not load the YAML parser.
   const { clustersIn, cronJobsOf, NAME_DIRECTORIES } = await import('../locate/cron-jobs.ts');

@@ -9,11 +9,12 @@ import type { NodeContext } from '../../act/two-nodes/repair-database.ts';
 import { secretLocations } from '../../inventory/secret-locations.ts';
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Reporter } from '../../model/events.ts';
-import { INTERNAL } from '../../model/internal.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { inheritSent, sentOf } from '../../model/state/need.ts';
 import type { Isolation } from '../../model/state/own-node.ts';
 import type { State } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { toRun } from '../../model/steps/steps.ts';
 import { fileFailure, readText, writeDurable } from '../../state/directory/durable.ts';
 import { readMembership } from '../../state/directory/members.ts';
 import { withLockSync } from '../../state/lock/lock.ts';
@@ -56,8 +57,8 @@ export function openSharedState(dir: string, runtime: Runtime, report: Reporter[
         container: null,
         urgent: true,
         title: 'the shared state is outdated',
-        text: `${dir} has gone back by ${formatDuration(lostMs)}, probably because an outdated node has replaced /etc/pve. Guest configs and inventory edits from that time may be lost. Run \`proxwarden status\`.`,
-        [INTERNAL]: { next: 'Run `proxwarden status`.' },
+        text: `${dir} has gone back by ${formatDuration(lostMs)}, probably because an outdated node has replaced /etc/pve. Guest configs and inventory edits from that time may be lost`,
+        next: toRun(proxwarden('status')),
       });
   });
 }

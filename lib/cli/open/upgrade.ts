@@ -14,6 +14,7 @@ import { installedNodes, lastPollOn } from '../../state/installed-nodes.ts';
 import { isolationOf, isSharedByNodes, recordDir } from '../../state/on-nodes/local-record.ts';
 import { upgradedNodes, upgradeWaitFile } from '../../state/on-nodes/upgrade.ts';
 import { hasEarlierFormat, openState } from '../../state/store.ts';
+import { textOf } from '../../util/advice.ts';
 import { StateError } from '../../util/errors.ts';
 import { findIsolation } from './local-record.ts';
 
@@ -30,7 +31,7 @@ function awaitsConversion(dir: string): boolean {
 /** What a command that writes would be told while this node has not taken over the state; null: nothing. */
 export function upgradeWarning(dir: string, state: State): string | null {
   const refusal = awaitsConversion(dir) ? conversionRefusal(state) : null;
-  return refusal && `${refusal.message}; to change anything, ${refusal.hint ?? ''}`;
+  return refusal && `${refusal.message}; to change anything, ${textOf(refusal.hint ?? '')}`;
 }
 
 /** Why a node with quorum must not convert the state; null: it may, or need not. */

@@ -17,6 +17,7 @@ import { rememberReplicas } from '../../act/run/remember-replicas.ts';
 import { saveConfigs } from '../../act/run/save-configs.ts';
 import { watchWatchdogs } from '../../act/watchdog/watch-watchdogs.ts';
 import { isLeftToPeer } from '../../decide/mutual/instances.ts';
+import { textOf } from '../../util/advice.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { copySharedFiles } from '../open/local-record.ts';
 import { saveAddresses } from '../open/saved-addresses.ts';
@@ -146,7 +147,9 @@ export async function keepHouse(
       errors.push(...((await run(session, finished)) ?? []));
     } catch (error) {
       rethrowUnlessStepFailed(error, session.signal);
-      errors.push(`cannot ${name}: ${messageOf(error)}${error.hint === undefined ? '' : ` → ${error.hint}`}`);
+      errors.push(
+        `cannot ${name}: ${messageOf(error)}${error.hint === undefined ? '' : ` → ${textOf(error.hint)}`}`,
+      );
     } finally {
       seriesRun.busyTasks.delete(name);
     }

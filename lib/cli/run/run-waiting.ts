@@ -18,6 +18,7 @@ import { outdatedNodeAlert, unfinishedUpgradeAlert } from '../../tell/notify/con
 import type { Alert } from '../../tell/notify/facts/notices.ts';
 import { reconcileAlerts } from '../../tell/notify/ledger/reconcile-alerts.ts';
 import { sendOnlyAlert } from '../../tell/notify/send-alerts.ts';
+import { textOf } from '../../util/advice.ts';
 import { stateDir } from '../locate/directories.ts';
 import { copySharedFiles, markLoneQuorum } from '../open/local-record.ts';
 import type { UpgradeObstacle } from '../open/upgrade.ts';
@@ -42,7 +43,7 @@ export async function runWaiting(
   const result = resultOf(session, poll, { outcomes: [], failures: [] });
   const reporting = ({ text, next }: Alert, errors: readonly string[] = []): RunResult => ({
     ...result,
-    problems: [`${text} → ${next ?? ''}`, ...errors].map((each) => ({ kind: 'sight', text: each })),
+    problems: [`${text} → ${textOf(next ?? '')}`, ...errors].map((each) => ({ kind: 'sight', text: each })),
   });
   if (obstacle.kind === 'outdated') {
     const alert = outdatedNodeAlert(obstacle.nodes, obstacle.why);

@@ -4,6 +4,7 @@ import { emitKeypressEvents, type Key } from 'node:readline';
 import { isUtf8, toAscii } from '../../tell/formats/ascii.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
 import { statusScreen, type Status, type StatusScreen } from '../../tell/views/status-text.ts';
+import { textOf } from '../../util/advice.ts';
 import { ProxwardenError } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { printable } from '../../util/text.ts';
@@ -96,7 +97,7 @@ export async function watchStatus(
 
 function failureScreen(error: ProxwardenError, { columns }: { readonly columns: number }): StatusScreen {
   const { message, hint } = toCommandFailure(error);
-  const text = `proxwarden: ${message}${hint === undefined ? '' : `\n  → ${hint}`}`;
+  const text = `proxwarden: ${message}${hint === undefined ? '' : `\n  → ${textOf(hint)}`}`;
   return { head: ['status unavailable'], body: wrapLines(text, columns).split('\n') };
 }
 

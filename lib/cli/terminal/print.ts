@@ -2,6 +2,7 @@ import { InventoryError } from '../../inventory/problems.ts';
 import type { Event } from '../../model/events.ts';
 import { toJson } from '../../tell/formats/json.ts';
 import { wrapLines } from '../../tell/formats/wrap.ts';
+import { textOf, type Advice } from '../../util/advice.ts';
 import type { ExitCode, ObstacleList, ProxwardenError } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
 import { oneLine } from '../../util/text.ts';
@@ -62,14 +63,15 @@ export function printWarnings(io: Io, texts: readonly string[]): void {
 
 interface CommandFailure {
   readonly message: string;
-  readonly hint?: string | undefined;
+  readonly hint?: Advice | undefined;
   readonly exitCode: ExitCode;
   readonly list?: ObstacleList | undefined;
 }
 
 /** Prints a command's error and the next step, as text or as one line of JSON. */
 export function printFailure(io: Io, { message, hint, exitCode, list }: CommandFailure): void {
-  if (io.json === true) return io.err(JSON.stringify({ kind: 'error', exitCode, message, hint }));
+  if (io.json === true)
+    return io.err(JSON.stringify({ kind: 'error', exitCode, message, hint: textOf(hint) }));
   const shown = io.shownFailures ?? [];
   if (list !== undefined) return printObstacles(io, list, shown);
   const rest = shown.reduce(
@@ -77,7 +79,7 @@ export function printFailure(io: Io, { message, hint, exitCode, list }: CommandF
     message,
   );
   if (!shown.includes(message)) printErr(io, `proxwarden: ${rest}`);
-  if (hint !== undefined) printErr(io, `  → ${hint}`);
+  if (hint !== undefined) printErr(io, `  → ${textOf(hint)}`);
 }
 
 /** `shown`: the reasons that the progress has printed already. */
@@ -87,14 +89,14 @@ function printObstacles(io: Io, { heading, reasons, steps }: ObstacleList, shown
     printErr(io, `proxwarden: ${heading}:`);
     for (const reason of news) printErr(io, `  - ${reason}`);
   } else printErr(io, ['proxwarden', heading, ...news].join(': '));
-  for (const step of steps) printErr(io, `  → ${oneLine(step)}`);
+  for (const step of steps) printErr(io, `  → ${oneLine(textOf(step))}`);
 }
 
 /** The message on one line; an inventory with several problems gets a line for each. */
 export function toCommandFailure(error: ProxwardenError): CommandFailure {
   return {
     message: error instanceof InventoryError ? error.message : oneLine(error.message),
-    hint: error.hint === undefined ? undefined : oneLine(error.hint),
+    hint: error.hint === undefined ? undefined : oneLine(textOf(error.hint)),
     exitCode: error.exitCode,
     list: error.list,
   };

@@ -11,7 +11,8 @@ import {
   storagePosition,
 } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { shellWord } from '../../util/text.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { textOf, type Step } from '../../util/advice.ts';
 import { formatDuration, HOUR_MS } from '../../util/units.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { clockSkewText, isClockInDoubt, createdAtByHostClock } from './clocks.ts';
@@ -142,7 +143,7 @@ export function isUninspected({ archived, problem, unfinished }: BackupView): bo
 export function summarizeRejections(rejected: BackupChoice['rejected']): BackupChoice['rejected'] {
   if (rejected.length <= REJECTIONS_SHOWN + 1) return rejected;
   const what = `${rejected.length - REJECTIONS_SHOWN} more backups`;
-  return [...rejected.slice(0, REJECTIONS_SHOWN), { what, why: 'see `proxwarden backup list`' }];
+  return [...rejected.slice(0, REJECTIONS_SHOWN), { what, why: `see ${textOf(proxwarden('backup list'))}` }];
 }
 
 /** Removes duplicates of a backup that several clusters list. It prefers the entry of the copy's own cluster. */
@@ -283,11 +284,11 @@ export function acceptedBackup(
 }
 
 /** Returns the command with which an operator accepts this backup and its data loss. */
-export function acceptLossCommand(
+export function acceptLossStep(
   { name }: ProtectedGuest,
   backup: BackupView,
   rules: Pick<BackupRules, 'now' | 'wroteUntil'>,
-): string {
+): Step {
   const { volid, acceptAgeMs } = acceptedBackup(backup, rules);
-  return `\`proxwarden failover ${name} --backup ${shellWord(volid)} --accept-data-loss ${acceptAgeMs / HOUR_MS}h\``;
+  return proxwarden('failover', name, { backup: volid, 'accept-data-loss': `${acceptAgeMs / HOUR_MS}h` });
 }

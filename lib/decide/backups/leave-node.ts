@@ -3,9 +3,11 @@
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
+import { withFlags } from '../../model/steps/actions.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import { DAY_MS, formatMoment, HOUR_MS } from '../../util/units.ts';
-import { failoverNodeCommand } from '../remedies/failed-node.ts';
+import { failoverNodeStep } from '../remedies/failed-node.ts';
 import { failOverByPower } from '../remedies/running-node.ts';
 import { chooseBackup, LATEST_BACKUP } from './choose.ts';
 import { createdAtByHostClock } from './clocks.ts';
@@ -21,7 +23,7 @@ export function leaveNodeAdvice(
   guests: readonly { readonly guest: ProtectedGuest; readonly current: Copy }[],
   { inventory, observation, state, now }: Situation,
   { byPower = false } = {},
-): string {
+): Advice {
   const saved = guests.flatMap(({ guest, current }) => {
     const macs = knownMacs(guest, current, observation, state.containers[guest.name]);
     const backups = backupsForTargets(guest, current, guest.nodes, observation);
@@ -31,19 +33,19 @@ export function leaveNodeAdvice(
     const at = createdAtByHostClock(backup);
     return { guest, at, isTooOld: chosen === null || now - at + READ_WITHIN_MS > guest.backup.maxAgeMs };
   });
-  const command = failoverNodeCommand(inventory, node);
+  const command = failoverNodeStep(inventory, node);
   if (saved.length === 0)
-    return `run \`${command}\` once it can create backups, because no earlier one is usable`;
+    return advice`run ${command} once it can create backups, because no earlier one is usable`;
   const oldest = Math.min(...saved.map(({ at }) => at));
   const days = Math.ceil((now - oldest + READ_WITHIN_MS) / DAY_MS);
-  const accept = saved.some(({ isTooOld }) => isTooOld) ? ` --accept-data-loss ${days}d` : '';
+  const accept = saved.some(({ isTooOld }) => isTooOld) ? `${days}d` : undefined;
   const unsaved = guests.flatMap(({ guest }) =>
     saved.some((each) => each.guest === guest) ? [] : guest.name,
   );
   const rest = unsaved.length === 0 ? '' : `. There is no usable backup of ${listed(unsaved)}`;
-  const flags = ` --backup ${LATEST_BACKUP}${accept}`;
+  const flags = { backup: LATEST_BACKUP, 'accept-data-loss': accept };
   const loses = `then loses at most its changes since ${formatMoment(oldest, now)}${rest}`;
   return byPower
-    ? `migrate its working guests and ${failOverByPower(inventory, node, flags)}. Each guest ${loses}`
-    : `run \`${command}${flags}\`. A guest whose fresh backup fails ${loses}`;
+    ? advice`migrate its working guests and ${failOverByPower(inventory, node, flags)}. Each guest ${loses}`
+    : advice`run ${withFlags(command, flags)}. A guest whose fresh backup fails ${loses}`;
 }

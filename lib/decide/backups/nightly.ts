@@ -12,6 +12,8 @@ import { hasSeveralStorages } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { NightlyRecord, UnsavedRecord } from '../../model/state/nightly.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice } from '../../util/advice.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, WEEK_MS } from '../../util/units.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { floorOf, poolFloorOf } from './archive-space.ts';
@@ -144,14 +146,14 @@ export function failedNight(
   { cause, fix = 'fix the cause' }: NightlyRecord,
   at: number,
 ): UnsavedRecord {
-  const command = `\`proxwarden backup ${name}\``;
+  const command = proxwarden('backup', name);
   return cause === undefined
     ? {
         at,
         text: 'the nightly backup has failed',
-        next: `run ${command}, which repeats it and shows the cause`,
+        next: advice`run ${command}, which repeats it and shows the cause`,
       }
-    : { at, text: cause, next: `${fix}, then run ${command}` };
+    : { at, text: cause, next: advice`${fix}, then run ${command}` };
 }
 
 export interface NightlyStep {

@@ -5,6 +5,8 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Replica, ReplicationJob } from '../../model/cluster/replication.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { State } from '../../model/state/state.ts';
+import { chained, onNode, shellStep } from '../../model/steps/steps.ts';
+import { advice, textOf, type Advice } from '../../util/advice.ts';
 import { shellWord } from '../../util/text.ts';
 import { formatSpan } from '../../util/units.ts';
 import { mayHaveVmid } from '../copies/clusters-and-vmids.ts';
@@ -40,7 +42,7 @@ export function missingReplication(
   cluster: string,
   jobs: readonly ReplicationJob[],
   isOnZfs: boolean,
-): string | null {
+): Advice | null {
   if (jobs.some(({ vmid }) => vmid === copy.vmid)) return null;
   const old = jobs.find(
     ({ vmid, enabled, isBeingRemoved }) => enabled && !isBeingRemoved && mayHaveVmid(guest, cluster, vmid),
@@ -49,7 +51,7 @@ export function missingReplication(
   if (old === undefined || target == null) return null;
   const schedule = old.schedule === null ? '' : ` --schedule ${shellWord(old.schedule)}`;
   const first = isOnZfs ? '' : 'move its disks to a ZFS storage, then ';
-  return `${guestLabel(copy)}, the current copy of ${guest.name}, is not replicated because job ${old.id} belongs to ${guestLabel({ ...copy, vmid: old.vmid })}; ${first}run \`pvesr create-local-job ${copy.vmid}-0 ${target}${schedule}\` on ${copy.node}`;
+  return advice`${guestLabel(copy)}, the current copy of ${guest.name}, is not replicated because job ${old.id} belongs to ${guestLabel({ ...copy, vmid: old.vmid })}; ${first}run ${onNode(copy.node, shellStep(`pvesr create-local-job ${copy.vmid}-0 ${target}${schedule}`, 'none'))}`;
 }
 
 /**
@@ -61,7 +63,7 @@ export function replicationObstacle(jobs: readonly ReplicationJob[], vmid: numbe
   const remaining = own.filter(({ isBeingRemoved }) => !isBeingRemoved);
   if (own.length === 0) return null;
   if (remaining.length === 0)
-    return `Proxmox VE is still removing its replication job ${own.map(({ id }) => id).join(', ')}; \`pvesr status\` on its node shows the progress`;
-  const command = remaining.map(({ id }) => `pvesr delete ${id}`).join(' && ');
-  return `it has a replication job; run \`${command}\` to remove the job and its replica on ${remaining.map(({ target }) => target).join(', ')}`;
+    return `Proxmox VE is still removing its replication job ${own.map(({ id }) => id).join(', ')}; ${textOf(shellStep('pvesr status', 'none'))} on its node shows the progress`;
+  const command = chained(remaining.map(({ id }) => shellStep(`pvesr delete ${id}`, 'lose-data')));
+  return `it has a replication job; run ${textOf(command)} to remove the job and its replica on ${remaining.map(({ target }) => target).join(', ')}`;
 }

@@ -2,6 +2,8 @@
 
 import type { Operation } from '../../model/operation.ts';
 import { stepLabel } from '../../model/step-names.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 
 /** A longer error quotes a command line or gives advice, and stands only in the details. */
@@ -23,6 +25,6 @@ export function repairOf({ steps }: Pick<Operation, 'steps'>): string | undefine
 }
 
 /** Without `repair`, the cause is unknown. */
-export function repairStep(guest: string, repair: string | undefined): string {
-  return repair ?? `fix the cause, which \`proxwarden history ${guest}\` shows`;
+export function repairStep(guest: string, repair: string | undefined): Advice {
+  return repair ?? advice`fix the cause, which ${proxwarden('history', guest)} shows`;
 }

@@ -1,6 +1,6 @@
 /** Decides what it takes to make a guest that an operator names the current copy, or why that is refused. Pure. */
 
-import { guestLabel, isSameKind, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { guestLabel, isSameKind } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
@@ -10,6 +10,9 @@ import type { KnownGuest } from '../../model/copies/known-guest.ts';
 import { lineageMatchesGuest, parseLineage, type Lineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { chained, guestStep, onNode, toRun } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { isCopyVmid, isSameLocation, isSameVmid, isVmidOfGuest } from './clusters-and-vmids.ts';
 import { allCopies, type Copies } from './find-copies.ts';
 import { isHalfRestored } from './half-restored.ts';
@@ -38,7 +41,7 @@ export interface AdoptionInput extends Subject {
 
 interface Obstacle {
   readonly why: string;
-  readonly hint?: string;
+  readonly hint?: Advice;
 }
 
 /** Why the guest cannot be adopted, and what to do; null: it can. */
@@ -110,7 +113,7 @@ function unfitGuest(input: AdoptionInput): Obstacle | null {
   if (detail.standby !== undefined)
     return {
       why: `${what} is a standby`,
-      hint: `run \`proxwarden failover ${guest.name}\` to put it in service`,
+      hint: advice`${toRun(proxwarden('failover', guest.name))} to put it in service`,
     };
   if (detail.template) return { why: `${what} is a template` };
   if (hasDrillLine(detail.description)) return { why: `${what} is a test restore` };
@@ -153,7 +156,7 @@ function runningCopy(input: AdoptionInput, others: readonly Copy[]): Obstacle | 
     ? null
     : {
         why: `${copyName(running, guest.cluster)} is another copy of ${guest.name}, and is running`,
-        hint: `run \`${guestCommand(running, 'shutdown')}\` on ${running.node} first, if ${guestLabel(place)} is to replace it`,
+        hint: advice`${toRun(onNode(running.node, guestStep(running, 'shutdown')))} first, if ${guestLabel(place)} is to replace it`,
       };
 }
 
@@ -165,14 +168,17 @@ function hibernatedCopy(input: AdoptionInput, others: readonly Copy[]): Obstacle
       identifyGuest(input, copy, true) === 'copy' && detailOfCopy(observation, copy)?.lock === 'suspended',
   );
   if (hibernated === undefined || !needsLine(input)) return null;
-  const shutDown = `\`${guestCommand(hibernated, 'resume')} && ${guestCommand(hibernated, 'shutdown')}\` on ${hibernated.node}`;
+  const shutDown = onNode(
+    hibernated.node,
+    chained([guestStep(hibernated, 'resume'), guestStep(hibernated, 'shutdown')]),
+  );
   const first =
     detailOfCopy(observation, place)?.status === 'running'
-      ? `run \`${guestCommand(place, 'shutdown')}\` on ${place.node}, then`
+      ? advice`${toRun(onNode(place.node, guestStep(place, 'shutdown')))}, then`
       : 'shut down any guest that runs in its place, then run';
   return {
     why: `${copyName(hibernated, guest.cluster)} is another copy of ${guest.name}, and is hibernated`,
-    hint: `${first} ${shutDown}; repeat this command, then run \`${guestCommand(place, 'start')}\` on ${place.node}`,
+    hint: advice`${first} ${shutDown}; repeat this command, then run ${onNode(place.node, guestStep(place, 'start'))}`,
   };
 }
 
@@ -207,7 +213,7 @@ function addressConflict(input: AdoptionInput, others: readonly Copy[]): Obstacl
     if (address !== undefined && (isRunning || detail.onboot))
       return {
         why: `${copyName(other, guest.cluster)} also has the address ${address}, and ${isRunning ? 'is running' : 'has onboot=1'}`,
-        hint: `${addressConflictAdvice(detail)} first`,
+        hint: advice`${addressConflictAdvice(detail)} first`,
       };
   }
   return null;

@@ -11,6 +11,8 @@ import type { Lineage } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { isSameLocation, isSameVmid, viewsOf } from './clusters-and-vmids.ts';
 import { examineOwnVmid, type ObservedSubject } from './find-original.ts';
 import { identifyGuest, isRecordOf, type Subject } from './identity.ts';
@@ -49,9 +51,9 @@ export interface Copies {
   /** Why these findings can't be trusted: two copies with one epoch, or a known copy that can't be read. */
   readonly problems: readonly string[];
   /** The step that one of `problems` advises, if any does. */
-  readonly next?: string | undefined;
+  readonly next?: Advice | undefined;
   /** The step if the recorded copy has disappeared, which the last of `problems` reports. */
-  readonly forget?: string;
+  readonly forget?: Advice;
   /** For each of `problems` that is a guest in the middle of its restore: its cluster. */
   readonly partialIn?: readonly string[];
   /** Those of `problems` that only lack a response: a guest that may be a later copy can't be read. */
@@ -118,7 +120,7 @@ export function copiesOf(
     (problem) => problem !== null,
   );
   const [oldNode] = moves.some((move) => move !== null) ? silentOldNodes(guest, observation) : [];
-  const steps: string[] = [];
+  const steps: Advice[] = [];
   const unread: string[] = [];
   const partialIn: string[] = [];
   for (const view of viewsOf(guest, observation, cached)) {
@@ -142,8 +144,8 @@ export function copiesOf(
     ...(steps.length === 0 ? {} : { next: steps[0], partialIn }),
   });
   if (!isMissing || copies.unsettled !== undefined) return copies;
-  const forget = `if it was removed intentionally, run \`proxwarden ack ${guest.name} --forget-copy\``;
-  const missing = `${guest.name} was last seen as ${copyName(known, guest.cluster)}, but that copy is no longer in the cluster; ${forget}`;
+  const forget = advice`if it was removed intentionally, run ${proxwarden('ack', guest.name, { 'forget-copy': true })}`;
+  const missing = `${guest.name} was last seen as ${copyName(known, guest.cluster)}, but that copy is no longer in the cluster`;
   return { ...copies, forget, problems: [...copies.problems, missing] };
 }
 
@@ -215,9 +217,7 @@ function withIdentities(subject: ObservedSubject, copies: Copies): Copies {
     superseded,
     ...(altered.length === 0 ? {} : { altered }),
     ...(rival === null ? {} : { rival }),
-    ...(unsettled == null
-      ? {}
-      : { unsettled, problems: [...copies.problems, `${unsettled.text}; ${unsettled.next}`] }),
+    ...(unsettled == null ? {} : { unsettled, problems: [...copies.problems, unsettled.text] }),
   };
 }
 

@@ -9,6 +9,8 @@ import type { HaEntry, HaGroup, HaRule } from '../../model/cluster/ha.ts';
 import { isEndpointOfNode } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
+import { shellStep, toRun } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { apiUrlAt } from '../../util/url.ts';
 
 /** Name of the restricted HA group that contains only the failed node (8.x). */
@@ -139,7 +141,7 @@ export function isGuardInPlace(view: ClusterView, node: string, vmid: number): b
 export interface GuardObstacle {
   readonly why: string;
   /** The step that makes a guard possible; null: there is none. */
-  readonly fix: string | null;
+  readonly fix: Advice | null;
 }
 
 /** Why no guard can keep an original on a failed node stopped; null: an effective guard can be created. */
@@ -152,21 +154,21 @@ export function guardObstacle(view: ClusterView, original: Copy): GuardObstacle 
   if (view.haIgnoresEntries === true)
     return {
       why: 'HA is disarmed with resource-mode=ignore, so an autostart block has no effect',
-      fix: 'run `pvesh create /cluster/ha/status/arm-ha` on a node to arm HA',
+      fix: advice`run ${shellStep('pvesh create /cluster/ha/status/arm-ha', 'none')} on a node to arm HA`,
     };
   const sid = haSid(original);
   const entry = view.ha.find((e) => e.sid === sid);
   if (entry !== undefined && !isIncomplete(entry))
     return {
       why: `the HA entry ${sid} (${entry.state}) was not created by ProxWarden`,
-      fix: `run \`ha-manager remove ${sid}\` on a node`,
+      fix: advice`${toRun(shellStep(`ha-manager remove ${sid}`, 'accept-risk'))} on a node`,
     };
   const fix = 'grant the token Sys.Console on / (propagate=0)';
   if (view.mayGuard === false) return { why: 'the token lacks the privilege to create HA entries', fix };
   if (view.mayGuard === null)
     return {
       why: view.privilegesProblem ?? "the token's privilege to create HA entries could not be checked",
-      fix: 'try again in a minute; if that fails too, check `journalctl -u pveproxy` on a node',
+      fix: advice`try again in a minute; if that fails too, check ${shellStep('journalctl -u pveproxy', 'none')} on a node`,
     };
   return null;
 }

@@ -1,7 +1,9 @@
 /** Recognises copies whose restore was interrupted or is still running. Pure. */
 
-import { guestLabel, type GuestRef, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { guestLabel, type GuestRef } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
+import { chained, forNode, guestStep } from '../../model/steps/steps.ts';
+import { advice, type Advice, type Step } from '../../util/advice.ts';
 
 /** Whether a guest has no disk, notes or lock. */
 function isEmpty({ description, lock, config }: GuestDetail): boolean {
@@ -27,18 +29,22 @@ export function isHalfRestored(detail: GuestDetail): boolean {
  * The command that deletes such a copy. A restore writes the config last, so until then no config names the disks,
  * and `pct destroy` alone would leave them.
  */
-export function destroyPartialCopyCommand(guest: GuestRef): string {
-  return guestCommand(guest, 'destroy', '--destroy-unreferenced-disks 1');
+export function destroyPartialCopyStep(guest: GuestRef): Step {
+  return guestStep(guest, 'destroy', '--destroy-unreferenced-disks 1');
 }
 
 /**
  * How an operator deletes such a copy. `isOwnVmid`: other disks with that vmid may contain data that exists nowhere
  * else.
  */
-export function deletionAdvice(detail: GuestDetail, isOwnVmid: boolean): string {
-  const unlock = detail.lock === null ? '' : `${guestCommand(detail, 'unlock')} && `;
-  const destroy = isOwnVmid
-    ? `\`${unlock}${guestCommand(detail, 'destroy')}\` (this also deletes the permissions and pool membership of ${guestLabel(detail)})`
-    : `\`${unlock}${destroyPartialCopyCommand(detail)}\``;
-  return `if no restore is still running, log in to ${detail.node} and run ${destroy}`;
+export function deletionAdvice(detail: GuestDetail, isOwnVmid: boolean): Advice {
+  const unlock = detail.lock === null ? [] : [guestStep(detail, 'unlock')];
+  const line = chained([
+    ...unlock,
+    isOwnVmid ? guestStep(detail, 'destroy') : destroyPartialCopyStep(detail),
+  ]);
+  const cost = isOwnVmid
+    ? ` (this also deletes the permissions and pool membership of ${guestLabel(detail)})`
+    : '';
+  return advice`if no restore is still running, log in to ${detail.node} and run ${forNode(detail.node, line)}${cost}`;
 }

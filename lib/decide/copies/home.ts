@@ -4,6 +4,8 @@ import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Verdict } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { fail, pass } from '../gate.ts';
 import type { Copies } from './find-copies.ts';
 import { copyKey, copyName, copyOfKey } from './names.ts';
@@ -45,7 +47,7 @@ export function failbackHealthGate(
   { name }: ProtectedGuest,
   { kind, reason }: Verdict,
   home: Target,
-  wayBack: string | null = null,
+  wayBack: Advice | null = null,
   isOnlyMove = false,
 ): Gate {
   if (kind === 'unhealthy' && wayBack === null && isOnlyMove)
@@ -62,7 +64,7 @@ export function failbackHealthGate(
         'home',
         `a failback requires a healthy guest, but ${kind === 'unhealthy' ? `${name} is unhealthy` : `the health of ${name} is inconclusive`} (${reason})`,
         wayBack ??
-          `fix the guest first, or run \`proxwarden failover ${name} --planned --to ${home.node}\` to move it anyway`,
+          advice`fix the guest first, or run ${proxwarden('failover', name, { planned: true, to: home.node })} to move it anyway`,
       );
 }
 
@@ -95,11 +97,11 @@ export function whyOriginalIsNotCurrent(
   guest: ProtectedGuest,
   { current, pending, problems }: Copies,
   { clusters }: Observation,
-): string | null {
+): Advice | null {
   const view = clusters[guest.cluster];
   if (current === null || view === undefined) return 'its current copy is not visible';
   if (current.cluster !== guest.cluster || current.vmid !== guest.vmid)
-    return `its current copy is ${copyName(current)}; run \`proxwarden failback ${guest.name} --original-vmid\``;
+    return advice`its current copy is ${copyName(current)}; run ${proxwarden('failback', guest.name, { 'original-vmid': true })}`;
   if (!isNodeOnline(view, current.node)) return `its node ${current.node} is offline`;
   return pending[0] === undefined ? (problems[0] ?? null) : `it is being restored as ${copyName(pending[0])}`;
 }

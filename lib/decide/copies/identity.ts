@@ -26,6 +26,8 @@ import { isRetired, lineageMatchesGuest, parseLineage, PROXWARDEN_TAG } from '..
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import type { Step } from '../../util/advice.ts';
 import { entriesOnCopyVmids, isSameVmid, mayHaveVmid } from './clusters-and-vmids.ts';
 import { isHalfRestored } from './half-restored.ts';
 import { copyName } from './names.ts';
@@ -250,9 +252,9 @@ function bearsMarks(subject: Subject, detail: GuestDetail): boolean {
 }
 
 /** The command with which an operator declares that the guest at this place is the protected one. */
-export function adoptCommand(
+export function adoptStep(
   { name, cluster: home }: Pick<ProtectedGuest, 'name' | 'cluster'>,
   { cluster, vmid }: Pick<Copy, 'cluster' | 'vmid'>,
-): string {
-  return `\`proxwarden adopt ${name} ${vmid}${cluster === home ? '' : ` --cluster ${cluster}`}\``;
+): Step {
+  return proxwarden('adopt', [name, vmid], { cluster: cluster === home ? undefined : cluster });
 }

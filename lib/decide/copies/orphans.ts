@@ -3,10 +3,12 @@
  * “Orphaned containers”). Pure.
  */
 
-import { guestLabel, guestCommand, type GuestRef, type GuestKind } from '../../model/cluster/guest-kind.ts';
+import { guestLabel, type GuestRef, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Cluster, ProtectedGuest, OrphanPolicy } from '../../model/inventory/inventory.ts';
+import { guestStep, onNode, shellStep, toRun } from '../../model/steps/steps.ts';
+import { advice, type Advice, type Step } from '../../util/advice.ts';
 import { mayHaveVmid } from './clusters-and-vmids.ts';
 import type { Copies } from './find-copies.ts';
 import { copyName } from './names.ts';
@@ -104,13 +106,16 @@ export function orphanText({ node, vmid, type }: Orphan, { current }: Pick<Copie
  * The command with which an operator stops the orphan, or inspects it first: a token without VM.Audit gets incomplete
  * lists without an error, so the guest may not be an orphan at all.
  */
-export function orphanAdvice(orphan: Orphan, { current }: Pick<Copies, 'current'>): string {
+export function orphanAdvice(orphan: Orphan, { current }: Pick<Copies, 'current'>): Advice {
   return current === null
-    ? `run \`${guestCommand(orphan, 'config')}\` on ${orphan.node}; if the config exists, the token lacks VM.Audit on /vms`
-    : `run \`${stopOrphanCommand(orphan)}\` on ${orphan.node}`;
+    ? advice`${toRun(onNode(orphan.node, guestStep(orphan, 'config')))}; if the config exists, the token lacks VM.Audit on /vms`
+    : toRun(onNode(orphan.node, stopOrphanStep(orphan)));
 }
 
 /** The command for root on the orphan's node. Without a config, neither `pct` nor `qm` knows the guest. */
-export function stopOrphanCommand({ vmid, type }: GuestRef): string {
-  return type === 'qemu' ? `kill $(cat /var/run/qemu-server/${vmid}.pid)` : `lxc-stop -k -n ${vmid}`;
+export function stopOrphanStep({ vmid, type }: GuestRef): Step {
+  return shellStep(
+    type === 'qemu' ? `kill $(cat /var/run/qemu-server/${vmid}.pid)` : `lxc-stop -k -n ${vmid}`,
+    'stop-guest',
+  );
 }

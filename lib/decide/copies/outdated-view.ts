@@ -15,6 +15,8 @@ import { STANDBY_TAG, standbyVmids } from '../../model/copies/standby.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import { fail } from '../gate.ts';
 
@@ -124,6 +126,6 @@ export function outdatedGate(observation: Observation, current: Copy | null): Ga
   return fail(
     'outdated',
     outdatedText(view, entry),
-    `recover ${entry.container} first; \`proxwarden status ${entry.container}\` shows how`,
+    advice`recover ${entry.container} first; ${proxwarden('status', entry.container)} shows how`,
   );
 }

@@ -16,6 +16,7 @@ import type { ClusterView, GuestDetail, Observation } from '../../model/cluster/
 import { isRetired, lineageMatchesGuest } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import {
   isCopyVmid,
   isVmidOfGuest,
@@ -25,7 +26,7 @@ import {
 } from './clusters-and-vmids.ts';
 import { deletionAdvice, isHalfRestored } from './half-restored.ts';
 import {
-  adoptCommand,
+  adoptStep,
   identifiersOf,
   identifyGuest,
   matchesIdentifiers,
@@ -160,7 +161,7 @@ export function missingLineageProblems(
   view: ClusterView,
   found: readonly Copy[],
   { makers, type: ours }: { readonly makers: boolean; readonly type: GuestKind },
-): { readonly text: string; readonly next: string; readonly isPartial?: true }[] {
+): { readonly text: string; readonly next: Advice; readonly isPartial?: true }[] {
   const { guest, observation } = subject;
   const { cluster } = view;
   const home = cluster === guest.cluster;
@@ -182,7 +183,7 @@ export function missingLineageProblems(
       return makers
         ? []
         : {
-            text: `${label} is being created on ${node}, possibly by another ProxWarden host; ${next}`,
+            text: `${label} is being created on ${node}, possibly by another ProxWarden host`,
             next,
             isPartial: true,
           };
@@ -201,25 +202,28 @@ export function missingLineageProblems(
       observation.clusters[line.cluster] === undefined
     ) {
       const undo = `if you renamed the cluster ${line.cluster} in the inventory, change its name back`;
-      const text = `${label} on ${node} ${what}, but its notes name the cluster ${line.cluster}; ${undo}. Without a rename: ${next}`;
-      return { text, next: undo };
+      const text = `${label} on ${node} ${what}, but its notes name the cluster ${line.cluster}`;
+      return { text, next: advice`${undo}. Without a rename: ${next}` };
     }
-    return { text: `${label} on ${node} ${what}, but its notes have no valid lineage line; ${next}`, next };
+    return {
+      text: `${label} on ${node} ${what}, but its notes have no valid lineage line`,
+      next,
+    };
   });
 }
 
 /** Adopting a guest discards the data of all other copies, so that is never advised for one that was superseded. */
-function strayCopyAdvice(subject: Subject, found: readonly Copy[], stray: GuestDetail & Place): string {
+function strayCopyAdvice(subject: Subject, found: readonly Copy[], stray: GuestDetail & Place): Advice {
   const { guest, observation } = subject;
   const [newest] = found.filter(({ phase }) => phase !== 'restored').toSorted((a, b) => b.epoch - a.epoch);
   const isRunning = (copy: Copy): boolean =>
     (detailOfCopy(observation, copy)?.status ??
       listedAt(observation.clusters[copy.cluster], copy)?.status) === 'running';
   if (newest !== undefined && isRunning(newest) && identifyGuest(subject, newest, true) !== 'unrelated')
-    return `delete it, or run ${adoptCommand(guest, newest)} to have it left alone`;
+    return advice`delete it, or run ${adoptStep(guest, newest)} to have it left alone`;
   return isRetired(stray) && stray.status !== 'running'
     ? 'keep it stopped, because a newer copy has replaced it'
-    : `if it is the current copy, run ${adoptCommand(guest, stray)}`;
+    : advice`if it is the current copy, run ${adoptStep(guest, stray)}`;
 }
 
 /**

@@ -11,6 +11,8 @@ import { storageOf } from '../../model/cluster/volid.ts';
 import { lineageMatchesGuest } from '../../model/copies/lineage.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import type { Cluster, ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { shellStep, toRun } from '../../model/steps/steps.ts';
+import { advice, type Advice, type Step } from '../../util/advice.ts';
 import { configText } from '../../util/text.ts';
 import { fail, pass } from '../gate.ts';
 import { parseCopyKey } from './names.ts';
@@ -36,8 +38,11 @@ export function movedPaths(
 }
 
 /** How an operator moves a config back. Its firewall file comes last, because releases before 0.10.0 saved none. */
-export function moveBackCommand({ from, to }: MovedPaths, vmid: number): string {
-  return `mv /etc/pve/${to} /etc/pve/${from} && mv /etc/pve/${to}.fw /etc/pve/firewall/${vmid}.fw`;
+export function moveBackStep({ from, to }: MovedPaths, vmid: number): Step {
+  return shellStep(
+    `mv /etc/pve/${to} /etc/pve/${from} && mv /etc/pve/${to}.fw /etc/pve/firewall/${vmid}.fw`,
+    'second-copy',
+  );
 }
 
 /**
@@ -74,7 +79,7 @@ export interface ConfigMoveInput {
 
 export interface ConfigMoveObstacle {
   readonly what: string;
-  readonly fix: string;
+  readonly fix: Advice;
 }
 
 /** Reasons why the current copy's config can't be moved aside; empty: none is known. */
@@ -107,7 +112,7 @@ export function configMoveObstacles({
       : [
           {
             what: `the copy would inherit the HA entry ${ha.sid} (${ha.state})`,
-            fix: `run \`ha-manager remove ${ha.sid}\`, or ${other}`,
+            fix: advice`${toRun(shellStep(`ha-manager remove ${ha.sid}`, 'accept-risk'))}, or ${other}`,
           },
         ]),
     ...(shared.length === 0

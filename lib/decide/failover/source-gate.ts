@@ -6,7 +6,8 @@ import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import { outdatedAt } from '../../model/cluster/outdated-view.ts';
 import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';
-import { advice } from '../../model/remedy.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice } from '../../util/advice.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, pass } from '../gate.ts';
 import { neededGuestGate } from '../gates/needed-guest.ts';
@@ -54,13 +55,13 @@ function onlineSourceGate(input: GuestCase, view: ClusterView, current: Copy): G
     return fail(
       'source',
       `${where} is healthy (${verdict.reason})`,
-      `move it with \`proxwarden failover ${name} --planned\``,
+      advice`move it with ${proxwarden('failover', name, { planned: true })}`,
     );
   if (request === undefined && guest.backup.beforeFailover === 'never')
     return fail(
       'source',
       `${where} is on an online node, but backup.beforeFailover: never forbids a fresh backup, and only an operator can choose an older one`,
-      `set backup.beforeFailover: when-source-alive, or choose a backup with \`proxwarden failover ${name} --backup VOLID --accept-data-loss AGE\``,
+      advice`set backup.beforeFailover: when-source-alive, or choose a backup with ${proxwarden('failover', name, { backup: 'VOLID', 'accept-data-loss': 'AGE' })}`,
     );
   return pass(
     'source',
@@ -96,7 +97,7 @@ function unreachableSourceGate(input: GuestCase, view: ClusterView, current: Cop
     return fail(
       'source',
       `a planned move requires an online source node, but ${node} does not respond`,
-      `if ${node} has failed, run \`proxwarden failover ${guest.name}\``,
+      advice`if ${node} has failed, run ${proxwarden('failover', guest.name)}`,
     );
   if (!view.standalone && view.nodes.find((n) => n.name === node)?.online === true)
     return fail(

@@ -4,12 +4,14 @@ import type { Gate } from '../../model/decision.ts';
 import { ruleOf } from '../../model/gate-rules.ts';
 import { mayOnlyRestart } from '../../model/inventory/consent.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { advice } from '../../model/remedy.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { toRun } from '../../model/steps/steps.ts';
+import { advice, withNext } from '../../util/advice.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
 import { ackAdvice, failedNodeOf, limitGate, nodeNeedingFence } from '../brakes/limits.ts';
 import { viewsOf } from '../copies/clusters-and-vmids.ts';
 import type { GuestCase } from '../decision-input.ts';
-import { fail, waitGate, pass, withRemedy } from '../gate.ts';
+import { fail, waitGate, pass } from '../gate.ts';
 import { knownOffline } from '../health/verdict.ts';
 import { bootGate } from '../nodes/booting.ts';
 import { afterCableCheck, failOver } from '../remedies/failed-node.ts';
@@ -29,7 +31,7 @@ export function automaticGates(input: GuestCase): Gate[] {
           'auto',
           'automatic failover is off',
           unreachable === null
-            ? `set failover.auto: true, or run \`proxwarden failover ${name}\``
+            ? advice`set failover.auto: true, or run ${proxwarden('failover', name)}`
             : afterCableCheck(unreachable.node, failOver(input, unreachable)),
         ),
     record.error === null
@@ -41,7 +43,7 @@ export function automaticGates(input: GuestCase): Gate[] {
           )
         : fail(
             'error',
-            `in the error state since ${record.error.operation}: ${record.error.reason}`,
+            `in the error state since ${record.error.operation}: ${withNext({ text: record.error.reason, next: record.error.next })}`,
             ackAdvice(name),
           ),
   ];
@@ -54,7 +56,7 @@ export function automaticGates(input: GuestCase): Gate[] {
       fail(
         'cooldown',
         `the last failover was ${since < 0 ? 'in the future (the clock was set back)' : formatAgo(now - since, now)}, and the cooldown is ${formatDuration(guest.failover.cooldownMs)}`,
-        `wait, or run \`proxwarden failover ${name}\``,
+        advice`wait, or run ${proxwarden('failover', name)}`,
       ),
     );
   const others = [
@@ -82,7 +84,7 @@ function withNodeCommand(input: GuestCase, gate: Gate): Gate {
   if (current === null || !isNodeOffline(input) || input.isPrediction === true) return gate;
   const command = failOver(input, current);
   const steps = isNodePoweredOff(input) ? command : afterCableCheck(current.node, command);
-  return steps === null ? gate : withRemedy(gate, steps);
+  return steps === null ? gate : { ...gate, flip: steps };
 }
 
 /** The proof that a node is off was given only to start the guests of the other one. */
@@ -109,7 +111,7 @@ function batteryGate({ guest, inventory, observation, copies }: GuestCase): Gate
   return waitGate(
     'battery',
     `${ups.probe} is ${ups.reason}`,
-    `wait, or run \`proxwarden failover ${guest.name}\``,
+    advice`wait, or run ${proxwarden('failover', guest.name)}`,
   );
 }
 
@@ -141,8 +143,8 @@ function nodesGate(input: GuestCase): Gate {
         'nodes',
         `${down} of ${nodes.length} nodes are offline, so automatic failover is suspended`,
         down === nodes.length
-          ? 'bring a node back online; `proxwarden fence status` shows which ones have power'
-          : `run \`proxwarden failover ${guest.name}\``,
+          ? advice`bring a node back online; ${proxwarden('fence status')} shows which ones have power`
+          : toRun(proxwarden('failover', guest.name)),
       )
     : pass('nodes', `${nodes.length - down} of ${nodes.length} nodes are online`);
 }

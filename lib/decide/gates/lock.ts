@@ -5,11 +5,13 @@
 
 import { unlockAdvice } from '../../model/cluster/backup-lock.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
-import { guestLabel, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { Gate } from '../../model/decision.ts';
+import { guestStep, onNode, toRun } from '../../model/steps/steps.ts';
 import { limitForSize } from '../../model/task-limit.ts';
+import { advice, joinAdvice, type Advice } from '../../util/advice.ts';
 import { HOUR_MS } from '../../util/units.ts';
 import { isEmptiedVm } from '../copies/half-restored.ts';
 import { goBackAdvice } from '../copies/unsettled.ts';
@@ -41,17 +43,20 @@ export function lockGate({
     return fail(
       'lock',
       `${where} has no disks, so it is being restored or its restore has failed`,
-      [
-        'wait for the restore; if it has failed, restore another backup over the VM',
-        ...goBackAdvice({ guest, observation, record }, superseded),
-      ].join(', or '),
+      joinAdvice(
+        [
+          'wait for the restore; if it has failed, restore another backup over the VM',
+          ...goBackAdvice({ guest, observation, record }, superseded),
+        ],
+        ', or ',
+      ),
     );
   // A stop would discard the VM's memory, and Proxmox VE refuses to shut it down.
   if (detail?.isPaused === true)
     return fail(
       'lock',
       `${where} is paused or asleep, so ProxWarden leaves it alone`,
-      `run \`${guestCommand(current, 'resume')}\` on ${node}`,
+      toRun(onNode(node, guestStep(current, 'resume'))),
     );
   if (detail?.lock == null) return null;
   const { lock } = detail;
@@ -60,7 +65,7 @@ export function lockGate({
     return fail(
       'lock',
       `${where} is hibernated, so it cannot be backed up or stopped`,
-      `unless another guest has replaced it, run \`${guestCommand(current, 'resume')}\` on ${node}`,
+      advice`unless another guest has replaced it, run ${onNode(node, guestStep(current, 'resume'))}`,
     );
   const migration = runningMigration(observation, current);
   if (migration !== null) return fail('lock', migration.text, migration.next);
@@ -84,7 +89,7 @@ export function lockGate({
   return fail('lock', `${where} is locked (${lock})`, foreignLockAdvice(guest.name, detail));
 }
 
-function foreignLockAdvice(name: string, detail: GuestDetail): string {
-  const wait = `wait for the task that holds the lock; if there is none, run \`${guestCommand(detail, 'unlock')}\` on ${detail.node}`;
-  return mayHaveMovedAway(detail) ? `${movedAwayAdvice(name)}. Otherwise ${wait}` : wait;
+function foreignLockAdvice(name: string, detail: GuestDetail): Advice {
+  const wait = advice`wait for the task that holds the lock; if there is none, run ${onNode(detail.node, guestStep(detail, 'unlock'))}`;
+  return mayHaveMovedAway(detail) ? advice`${movedAwayAdvice(name)}. Otherwise ${wait}` : wait;
 }

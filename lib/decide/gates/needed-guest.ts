@@ -1,10 +1,12 @@
 /** Forbids the stop of a guest without which ProxWarden could not start it again (invariant 11). Pure. */
 
-import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Gate } from '../../model/decision.ts';
+import { guestStep, onNode, toRun } from '../../model/steps/steps.ts';
+import { advice, joinAdvice, type Advice } from '../../util/advice.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, withCause } from '../gate.ts';
 import { ifRebootTimesOut } from '../in-place/in-place.ts';
@@ -33,18 +35,20 @@ export function neededGuestGate({
     ({ cluster, node }) => cluster === current.cluster && node !== current.node,
   );
   const how = current.type === 'qemu' ? '--online --with-local-disks' : '--restart';
-  const run = (verb: string, options?: string): string =>
-    `run \`${guestCommand(current, verb, options)}\` on ${current.node}`;
+  const run = (verb: 'reboot' | 'migrate', options?: string): Advice =>
+    toRun(onNode(current.node, guestStep(current, verb, options)));
   const steps = [
-    ...(request?.mode === 'planned' ? [] : [`to restart it, ${run('reboot')}${ifRebootTimesOut([current])}`]),
+    ...(request?.mode === 'planned'
+      ? []
+      : [advice`to restart it, ${run('reboot')}${ifRebootTimesOut([current])}`]),
     target === undefined
       ? 'to move it, run ProxWarden on a host that does not need it'
-      : `to move it, ${run('migrate', `${target.node} ${how}`)}`,
+      : advice`to move it, ${run('migrate', `${target.node} ${how}`)}`,
   ];
   const gate = fail(
     'source',
     `${guestLabel(current)} is not stopped because ${why}, and could not start it again`,
-    steps.join('; '),
+    joinAdvice(steps, '; '),
   );
   return withCause(gate, { kind: 'needed-guest' });
 }

@@ -1,20 +1,22 @@
 /** The way back to the copy that a failover has replaced, if the new one has never worked. Pure. */
 
-import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { Situation } from '../../model/situation.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { chained, guestStep, onNode, shellStep, withHarm } from '../../model/steps/steps.ts';
+import { advice, joinAdvice, type Advice, type Step } from '../../util/advice.ts';
 import { DAY_MS, formatMoment } from '../../util/units.ts';
 import { isSameVmid } from '../copies/clusters-and-vmids.ts';
-import { adoptCommand, type Place, type Subject } from '../copies/identity.ts';
+import { adoptStep, type Place, type Subject } from '../copies/identity.ts';
 import { copyOfKey } from '../copies/names.ts';
 import { instanceNoteOf } from '../copies/peer-claim.ts';
 import { lineOf } from '../copies/recorded-copies.ts';
 import { hasRevertedConfig } from '../copies/reverted-config.ts';
-import { moveBackCommand, movedPaths, type MovedPaths } from '../copies/same-vmid.ts';
+import { moveBackStep, movedPaths, type MovedPaths } from '../copies/same-vmid.ts';
 import type { Assessment } from '../decision-input.ts';
 import { damageAdvice } from '../gates/retry.ts';
 import { inactiveDiskStorage } from '../health/dead-disk.ts';
@@ -43,7 +45,7 @@ function lastWorkedAt(record: GuestState | undefined): number {
 type Seen = Pick<Situation, 'observation' | 'state'>;
 
 /** The commands, and what they lose. Null: the copy has worked, or the one before it is not available. */
-export function wayBackAdvice(assessment: Assessment, { observation, state }: Seen): string | null {
+export function wayBackAdvice(assessment: Assessment, { observation, state }: Seen): Advice | null {
   const { guest, verdict, copies } = assessment;
   const { current } = copies;
   const record = state.containers[guest.name];
@@ -59,14 +61,14 @@ export function wayBackAdvice(assessment: Assessment, { observation, state }: Se
   if (status === undefined || original === null) return null;
   const onCopy = [
     // The file has another name if the guest was renamed since.
-    ...(aside === null ? [] : [`ls /etc/pve/${aside.to}`]),
-    ...(status === 'stopped' ? [] : [guestCommand(current, 'stop')]),
-    ...(aside === null ? [] : swapCommands(current, aside)),
+    ...(aside === null ? [] : [shellStep(`ls /etc/pve/${aside.to}`, 'none')]),
+    ...(status === 'stopped' ? [] : [guestStep(current, 'stop')]),
+    ...(aside === null ? [] : swapSteps(current, aside)),
   ];
   const steps = [
-    ...(onCopy.length === 0 ? [] : [`\`${onCopy.join(' && ')}\` on ${current.node}`]),
-    adoptCommand(guest, original),
-    `\`${guestCommand(original, 'start')}\` on ${original.node}`,
+    ...(onCopy.length === 0 ? [] : [onNode(current.node, chained(onCopy))]),
+    adoptStep(guest, original),
+    onNode(original.node, withHarm('second-copy', guestStep(original, 'start'))),
   ];
   const nameOf = (copy: Place): string => `${guestLabel(copy)}${aside === null ? '' : ` on ${copy.node}`}`;
   const loss = `what was written to ${nameOf(current)} since ${formatMoment(current.since, observation.at)}`;
@@ -75,7 +77,7 @@ export function wayBackAdvice(assessment: Assessment, { observation, state }: Se
     record?.undone?.repeats?.step === 'start'
       ? damageAdvice({ guest, record, observation, now: observation.at })
       : '';
-  return `to return to ${nameOf(original)} with its data from before the failover, run ${steps.join(', then ')}. That gives up ${loss}${damage}`;
+  return advice`to return to ${nameOf(original)} with its data from before the failover, run ${joinAdvice(steps, ', then ')}. That gives up ${loss}${damage}`;
 }
 
 /** The error state of a failover that a power cut has interrupted would hide this step, and `ack` repairs no config. */
@@ -83,7 +85,7 @@ function lostConfigAdvice(
   subject: Subject & { readonly record: GuestState | undefined },
   current: Copy,
   { unsettled }: Assessment['copies'],
-): string | null {
+): Advice | null {
   const isHidden = subject.record?.error != null && unsettled?.settledIn === current.cluster;
   return isHidden && hasRevertedConfig(subject, current) ? unsettled.next : null;
 }
@@ -130,9 +132,9 @@ function copyAside(subject: Subject & Pick<Seen, 'observation'>, current: Copy):
 }
 
 /** Deleting the copy would also delete the permissions and pool membership of the vmid. */
-function swapCommands(current: Copy, original: MovedPaths): string[] {
+function swapSteps(current: Copy, original: MovedPaths): Step[] {
   const { from, to } = asidePaths(current, current.since);
-  return [`mv /etc/pve/${from} /etc/pve/${to}`, moveBackCommand(original, current.vmid)];
+  return [shellStep(`mv /etc/pve/${from} /etc/pve/${to}`, 'lose-data'), moveBackStep(original, current.vmid)];
 }
 
 /** The advice by guest. `busy`: the guests whose operation may still make their copy work. */
@@ -140,12 +142,12 @@ export function waysBack(
   assessments: readonly Assessment[],
   situation: Seen,
   busy: Pick<ReadonlySet<string>, 'has'>,
-): Map<string, string> {
+): Map<string, Advice> {
   return new Map(
     assessments.flatMap((assessment) => {
       const { name } = assessment.guest;
-      const advice = busy.has(name) ? null : wayBackAdvice(assessment, situation);
-      return advice === null ? [] : [[name, advice] as const];
+      const way = busy.has(name) ? null : wayBackAdvice(assessment, situation);
+      return way === null ? [] : [[name, way] as const];
     }),
   );
 }

@@ -7,6 +7,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { GuestDetail, Observation } from '../../model/cluster/observation.ts';
 import type { Copy, Verdict } from '../../model/decision.ts';
 import { limitForSize } from '../../model/task-limit.ts';
+import type { Advice } from '../../util/advice.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 
 /** For the shutdown, the cleanup and the start. */
@@ -16,7 +17,7 @@ const START_MS = MINUTE_MS;
 
 interface RunningMigration {
   readonly text: string;
-  readonly next: string;
+  readonly next: Advice;
   /** Until when it explains that the guest is down (epoch ms); null: it does not. */
   readonly until: number | null;
 }

@@ -4,6 +4,8 @@
  */
 
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { textOf } from '../../util/advice.ts';
 import { formatDuration } from '../../util/units.ts';
 
 /** After more than this many intervals without a counted run, failures no longer count as consecutive. */
@@ -64,7 +66,7 @@ export function rarePollingProblem(guest: PollSettings, runs: readonly number[])
   const last = gaps(runs).slice(-2);
   const lifetimeMs = countLifetimeMs(guest, runs);
   if (guest.failureThreshold < 2 || last.length < 2 || last.some((gap) => gap <= lifetimeMs)) return null;
-  return `single polls start no failover because check-and-failover runs only every ${formatDuration(Math.min(...last))}, and the ${guest.failureThreshold} required failures must be at most ${formatDuration(lifetimeMs)} apart; schedule it every minute (\`proxwarden install\`)`;
+  return `single polls start no failover because check-and-failover runs only every ${formatDuration(Math.min(...last))}, and the ${guest.failureThreshold} required failures must be at most ${formatDuration(lifetimeMs)} apart; schedule it every minute (${textOf(proxwarden('install'))})`;
 }
 
 function gaps(runs: readonly number[]): number[] {

@@ -5,7 +5,7 @@
  */
 
 import type { Mount } from '../../model/cluster/guest-config.ts';
-import { guestLabel, isHaSidOf, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail } from '../../model/cluster/observation.ts';
 import type { ReplicationJob } from '../../model/cluster/replication.ts';
@@ -17,6 +17,9 @@ import type { Gate, Copy, Verdict } from '../../model/decision.ts';
 import { backupStoragesText } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { guestStep, onNode, shellStep, toRun } from '../../model/steps/steps.ts';
+import { advice, textOf } from '../../util/advice.ts';
 import { configText } from '../../util/text.ts';
 import { DAY_MS, formatDuration, formatSpan, formatUntil } from '../../util/units.ts';
 import { hasReserve, nextArchiveRefusal } from '../backups/archive-space.ts';
@@ -31,9 +34,10 @@ import { tookOverFrom, type Copies } from '../copies/find-copies.ts';
 import { allCopies } from '../copies/find-copies.ts';
 import { identifiersOf, whyLeftAlone } from '../copies/identity.ts';
 import { copyName } from '../copies/names.ts';
+import { problemAdvice } from '../copies/problem-advice.ts';
 import { fail, pass } from '../gate.ts';
 import { proofOf } from '../proof/proof.ts';
-import { removeHaEntryCommand } from '../remedies/ha-entries.ts';
+import { removeHaEntryStep } from '../remedies/ha-entries.ts';
 import type { UniqueData } from './unique-data.ts';
 
 /** How long the current copy must have been in service. */
@@ -138,7 +142,13 @@ function cleanupGates(input: CleanupInput): Gate[] {
   return [
     obstacles.length === 0
       ? pass('lineage', `${itsName} is the current copy; the inventory and the notes of all copies agree`)
-      : fail('lineage', obstacles.join('; '), 'correct the inventory, or the notes of that copy'),
+      : fail(
+          'lineage',
+          obstacles.join('; '),
+          problems.length === 0
+            ? 'correct the inventory, or the notes of that copy'
+            : problemAdvice(copies).fix,
+        ),
     ageGate(input, current),
     verdict.kind === 'healthy' && readable
       ? pass('service', verdict.reason)
@@ -157,24 +167,24 @@ function ageGate(
 ): Gate {
   const age = Math.max(now - current.since, 0);
   const text = `${copyName(current)} has been the current copy for ${formatSpan(age)}`;
-  const skip = `or run \`proxwarden cleanup ${guest.name} --now\``;
+  const skip = advice`or run ${proxwarden('cleanup', guest.name, { now: true })}`;
   if (age < afterMs)
     return fail(
       'age',
       `${text}; older copies are kept for ${formatDuration(afterMs)}`,
-      `wait for ${formatUntil(current.since + afterMs, now)}, ${skip}`,
+      advice`wait for ${formatUntil(current.since + afterMs, now)}, ${skip}`,
     );
   if (afterMs === 0) return pass('age', text);
   const unknown = `the age of ${copyName(current)} is unknown`;
   if (clockOffsets.length === 0)
-    return fail('age', `${unknown}, because no node reports its time`, `try again, ${skip}`);
+    return fail('age', `${unknown}, because no node reports its time`, advice`try again, ${skip}`);
   const offset = clockOffsets.find(contradictsHost);
   return offset === undefined
     ? pass('age', text)
     : fail(
         'age',
         `${unknown}, because the clock of the ProxWarden host is ${formatSpan(Math.abs(offset))} ${offset > 0 ? 'behind' : 'ahead of'} a node's`,
-        `correct the wrong clock, ${skip}`,
+        advice`correct the wrong clock, ${skip}`,
       );
 }
 
@@ -209,13 +219,13 @@ function backupGate(input: CleanupInput, current: Copy): Gate {
     return fail(
       'backup',
       unlisted,
-      `check the storage with \`pvesm status\` on ${current.node}, then try again`,
+      advice`check the storage with ${onNode(current.node, shellStep('pvesm status', 'none'))}, then try again`,
     );
   const reasons = summarizeRejections(backup.rejected).map((r) => `${r.what}: ${r.why}`);
   return fail(
     'backup',
     `there is no usable backup of ${copyName(current)} on ${backupStoragesText(guest, guest.cluster)} (${reasons.join('; ') || 'no backups found'})`,
-    `run \`proxwarden backup ${guest.name}\``,
+    toRun(proxwarden('backup', guest.name)),
   );
 }
 
@@ -231,7 +241,7 @@ export function haEntryObstacle(
   const entry = view?.ha.find((e) => isHaSidOf(e.sid, vmid) && e.state !== harmless);
   return entry === undefined
     ? null
-    : `the HA entry ${entry.sid} (${entry.state}) exists; run \`${removeHaEntryCommand(entry)}\``;
+    : `the HA entry ${entry.sid} (${entry.state}) exists; run ${textOf(removeHaEntryStep(entry))}`;
 }
 
 /**
@@ -252,10 +262,10 @@ export function whyNotRemovable(input: LeftoverInput, old: Copy): string | null 
   // A job may back up the stopped copy every few minutes. Whatever removes the copy waits for that backup.
   const backupLock = view.backupLocks?.find(({ vmid }) => vmid === old.vmid);
   if (detail.lock !== null && backupLock?.cut === true)
-    return `an interrupted backup has locked it; run \`${guestCommand(old, 'unlock')}\` on ${old.node}`;
+    return `an interrupted backup has locked it; run ${textOf(onNode(old.node, guestStep(old, 'unlock')))}`;
   if (detail.lock !== null && backupLock === undefined) return `it is locked (${detail.lock})`;
   if (detail.protection)
-    return `it is protected; run \`${guestCommand(old, 'set', '--protection 0')}\` on ${old.node}`;
+    return `it is protected; run ${textOf(onNode(old.node, guestStep(old, 'set', '--protection 0')))}`;
   if (detail.template) return 'it is a template';
   return whyOwnershipUnproven(input, old, detail) ?? sharedDiskProblem(input, old);
 }

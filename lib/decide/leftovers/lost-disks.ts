@@ -5,6 +5,9 @@
 
 import { configPath, guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Copy } from '../../model/decision.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { onNode, shellStep } from '../../model/steps/steps.ts';
+import { advice, type Advice, type Step } from '../../util/advice.ts';
 import { RETIRED_CONFIG_DIRECTORY } from '../copies/same-vmid.ts';
 
 export type ConfigPlace = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
@@ -23,13 +26,13 @@ export function asidePaths(place: ConfigPlace, at: number): { from: string; to: 
 }
 
 /** For a cluster without a root shell. Unlike a deletion in Proxmox VE, this keeps the vmid's permissions and pool. */
-export function setAsideCommand(place: ConfigPlace): string {
-  return `mv --backup=numbered /etc/pve/${configPath(place.node, place)} /root/`;
+export function setAsideStep(place: ConfigPlace): Step {
+  return shellStep(`mv --backup=numbered /etc/pve/${configPath(place.node, place)} /root/`, 'lose-data');
 }
 
-export function giveUpAdvice(guest: string, original: ConfigPlace, hasShell: boolean): string {
+export function giveUpAdvice(guest: string, original: ConfigPlace, hasShell: boolean): Advice {
   const steps = hasShell
-    ? `\`proxwarden failback ${guest} --accept-loss ${LOST_DISKS}\``
-    : `\`${setAsideCommand(original)}\` on ${original.node}, and repeat the failback`;
-  return `if the disks of ${guestLabel(original)} are lost, run ${steps}; that keeps its config and deletes no volume`;
+    ? proxwarden('failback', guest, { 'accept-loss': LOST_DISKS })
+    : advice`${onNode(original.node, setAsideStep(original))}, and repeat the failback`;
+  return advice`if the disks of ${guestLabel(original)} are lost, run ${steps}; that keeps its config and deletes no volume`;
 }

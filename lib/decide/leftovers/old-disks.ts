@@ -4,6 +4,8 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { ReplicationJob } from '../../model/cluster/replication.ts';
 import type { Volume } from '../../model/cluster/storage.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { shellStep } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { shellWord } from '../../util/text.ts';
 import type { Copies } from '../copies/find-copies.ts';
 import { allCopies } from '../copies/find-copies.ts';
@@ -17,7 +19,7 @@ export interface OldDisk {
   /** The command with which an operator inspects the disk on its node. */
   readonly look: string;
   /** What that command shows or hides, and how to undo it; absent: it mounts nothing. */
-  readonly afterward?: string;
+  readonly afterward?: Advice;
 }
 
 /** The guest's volumes that belong neither to the current copy nor to one that is being created. */
@@ -71,7 +73,7 @@ type Inspection = Pick<OldDisk, 'look' | 'afterward'>;
 function containerInspection(vmid: number): Inspection {
   return {
     look: `pct mount ${vmid}`,
-    afterward: `then run \`pct unmount ${vmid}\`, because its lock blocks \`cleanup\``,
+    afterward: advice`then run ${shellStep(`pct unmount ${vmid}`, 'none')}, because its lock blocks \`cleanup\``,
   };
 }
 
@@ -86,7 +88,7 @@ function volumeInspection(volid: string, type: string): Inspection {
   const path = `"$(pvesm path ${shellWord(volid)})"`;
   const mount = (before: string, options: string): Inspection => ({
     look: `${before}mkdir -p ${MOUNT_POINT} && mount -o ${options} ${path} ${MOUNT_POINT}`,
-    afterward: `that skips the journal, so after a power cut the last changes may be missing or appear damaged; then run \`umount ${MOUNT_POINT}\``,
+    afterward: advice`that skips the journal, so after a power cut the last changes may be missing or appear damaged; then run ${shellStep(`umount ${MOUNT_POINT}`, 'none')}`,
   });
   if (type === 'zfspool' || volid.endsWith('.subvol')) return { look: `ls ${path}` };
   if (type === 'lvm' || type === 'lvmthin') return mount(`lvchange -ay ${path} && `, 'ro,noload');

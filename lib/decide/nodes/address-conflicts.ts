@@ -1,11 +1,12 @@
 /** Relates a response at the address of a failed node's guest to other guests that may have sent it. Pure. */
 
-import { guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { ClusterView, GuestDetail, Observation, ProbeResult } from '../../model/cluster/observation.ts';
 import { parseGuestNotes, roleOf } from '../../model/copies/guest-role.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { guestStep, onNode, toRun } from '../../model/steps/steps.ts';
+import { advice, joinAdvice, type Advice } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import { mayHaveVmid } from '../copies/clusters-and-vmids.ts';
 import { addressOf, isForeign } from './foreign-responses.ts';
@@ -88,7 +89,7 @@ export function otherResponderText({ otherGuests = [] }: ProbeResult): string {
 export function stopOtherGuests(
   probes: readonly ProbeResult[],
   { clusters }: Pick<Observation, 'clusters'>,
-): string[] {
+): Advice[] {
   const nodes = Object.values(clusters).flatMap((view) => view.nodes);
   const steps = probes
     .flatMap(({ answered, otherGuests = [] }) => (answered ? otherGuests : []))
@@ -97,14 +98,16 @@ export function stopOtherGuests(
   return [...new Set(steps)];
 }
 
-function stopStep(other: OtherGuest): string {
-  return `run \`${guestCommand(other, 'stop')}\` on ${other.node}`;
+function stopStep(other: OtherGuest): Advice {
+  return toRun(onNode(other.node, guestStep(other, 'stop')));
 }
 
 /** How an operator ends a response at the address of a failed node's guest. */
-export function silenceResponder({ probe, otherGuests = [] }: ProbeResult): string {
+export function silenceResponder({ probe, otherGuests = [] }: ProbeResult): Advice {
   const responder = otherGuests.find(({ isResponder }) => isResponder);
-  if (responder !== undefined) return `${stopStep(responder)}, or give that guest another address`;
-  const tests = otherGuests.map((other) => `; if ${labelWithName(other)} is running, ${stopStep(other)}`);
-  return `find out what responds at ${probe}${tests.join('')}`;
+  if (responder !== undefined) return advice`${stopStep(responder)}, or give that guest another address`;
+  const tests = otherGuests.map(
+    (other) => advice`; if ${labelWithName(other)} is running, ${stopStep(other)}`,
+  );
+  return advice`find out what responds at ${probe}${joinAdvice(tests, '')}`;
 }

@@ -5,14 +5,15 @@
 
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import { type Advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
+import { advice, joinAdvice, type Advice } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import { nodesThatMissedFailover } from '../copies/outdated-view.ts';
 import { powerOffOutdated } from '../remedies/running-node.ts';
 import { poweredNodes } from './unreachable-since.ts';
 
-export interface BootOrder extends Advice {
+export interface BootOrder {
+  readonly next: Advice;
   /** Nodes that missed a failover and have booted: powering on any other node starts their originals. */
   readonly waiting: readonly string[];
 }
@@ -41,15 +42,18 @@ export function bootOrder(
   if (outdated.length === 0 || others.length === 0 || others.some(isUp)) return null;
   // A node that does not respond may be booting.
   const off = powerOffOutdated(cluster, waiting);
-  const first = waiting.length === 0 ? `keep ${listed(outdated)} powered off` : `${off.text} first`;
+  const first = waiting.length === 0 ? `keep ${listed(outdated)} powered off` : advice`${off} first`;
   const guests = [...new Set(missed.map(({ guest }) => guest))];
   return {
-    text: [
-      `${first}. Then power on ${listed(others)}, wait for the boot to finish, and power on ${listed(outdated)} last.`,
-      `${listed(outdated)} missed the failover of ${listed(guests)}, and can start the ${guests.length === 1 ? 'original' : 'originals'} (split-brain).`,
-      'With the boot hold and no QDevice, any order is safe',
-    ].join(' '),
-    remedies: off.remedies,
+    next: joinAdvice(
+      [
+        advice`${first}. Then power on ${listed(others)}, wait for the boot to finish, and power on ${listed(outdated)} last.`,
+        `${listed(outdated)} missed the failover of ${listed(guests)}, and can start the ${guests.length === 1 ? 'original' : 'originals'} (split-brain).`,
+        'With the boot hold and no QDevice, any order is safe',
+      ],
+      ' ',
+    ),
+
     waiting,
   };
 }

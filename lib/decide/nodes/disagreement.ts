@@ -2,6 +2,8 @@
 
 import { staleQuorumNode } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import { shellStep } from '../../model/steps/steps.ts';
+import { advice, type Advice, type Step } from '../../util/advice.ts';
 
 /**
  * Why the views cannot be trusted, as one clause; null: they agree. Two quorate views with different members indicate a
@@ -44,15 +46,18 @@ export function isolatedNodes(view: ClusterView | undefined): string[] {
 }
 
 /** A restart of corosync alone would leave the QDevice's service stopped. */
-export function restartCorosyncCommand(view: ClusterView | null | undefined): string {
-  return `systemctl restart corosync${view?.hasQdevice === true ? ' corosync-qdevice' : ''}`;
+export function restartCorosyncStep(view: ClusterView | null | undefined): Step {
+  return shellStep(
+    `systemctl restart corosync${view?.hasQdevice === true ? ' corosync-qdevice' : ''}`,
+    'none',
+  );
 }
 
-export function reconnectAdvice(view: ClusterView | undefined): string {
+export function reconnectAdvice(view: ClusterView | undefined): Advice {
   const check = 'check the network between the nodes';
   return isolatedNodes(view).length === 0
     ? check
-    : `${check}; if it works, run \`${restartCorosyncCommand(view)}\` on each`;
+    : advice`${check}; if it works, run ${restartCorosyncStep(view)} on each`;
 }
 
 function sameNames(a: readonly string[], b: readonly string[]): boolean {

@@ -3,10 +3,9 @@
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Gate } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { advice, joinAdvice, type Advice } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
 import { installedNodes } from '../../state/installed-nodes.ts';
-import { withRemedy } from '../gate.ts';
+import { advice, joinAdvice, type Advice } from '../../util/advice.ts';
 import {
   afterCableCheck,
   allowConfirmation,
@@ -104,5 +103,5 @@ export function awaitingConfirmation(
     isOn && isPlugUseless(known, target)
       ? advice`${unplug(known, target)}, then ${failOver(known, target, { despitePower: true })}`
       : advice`${isOn ? advice`${switchOff(known, target)}, ` : ''}${ensureOff(known, target)}, then ${failOver(known, target)}`;
-  return withRemedy({ ...gate, confirms }, afterCableCheck(target.node, steps));
+  return { ...gate, confirms, flip: afterCableCheck(target.node, steps) };
 }

@@ -8,16 +8,18 @@ import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import { canPowerOn } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 
 /** The advice to power the node on again. `subject`: how the sentence refers to the node. */
 export function powerOnAdvice(
   { clusters }: Pick<Inventory, 'clusters'>,
   { cluster, node }: Target,
   subject = 'it',
-): string {
+): Advice {
   const name = Object.keys(clusters).length === 1 ? node : nodeKey({ cluster, node });
   return canPowerOn(fencesOf({ clusters }, { cluster, node }))
-    ? `power ${subject} on with \`proxwarden fence on ${name} --yes ${node}\``
+    ? advice`power ${subject} on with ${proxwarden('fence on', name, { yes: node })}`
     : `power ${subject} on manually`;
 }
 
@@ -26,11 +28,11 @@ export function powerOnAfterFailovers(
   inventory: Pick<Inventory, 'clusters'>,
   { containers }: Pick<State, 'containers'>,
   place: Target,
-): string {
+): Advice {
   const hasGuests = Object.values(containers).some(
     ({ down, current }) => down && current !== null && nodeKey(current) === nodeKey(place),
   );
-  return `${hasGuests ? 'wait until no failover runs, and ' : ''}${powerOnAdvice(inventory, place)}`;
+  return advice`${hasGuests ? 'wait until no failover runs, and ' : ''}${powerOnAdvice(inventory, place)}`;
 }
 
 /** When ProxWarden powered the node off (epoch ms), if the node has not responded since. */

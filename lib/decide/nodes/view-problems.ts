@@ -3,11 +3,12 @@
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
-import { newTokenCommand } from '../../model/cluster/token-advice.ts';
+import { newTokenStep } from '../../model/cluster/token-advice.ts';
 import type { Decision } from '../../model/decision.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
-import { advice, type Advice, type Remedy } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
+import { onNode, shellStep, toRun } from '../../model/steps/steps.ts';
+import { advice, textOf, type Advice } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import { DAY_MS } from '../../util/units.ts';
 import { outdatedText } from '../copies/outdated-view.ts';
@@ -38,9 +39,7 @@ export interface PollProblem {
   /** The nodes on which no API responds, although at least one of them runs. */
   readonly withoutApi?: string;
   /** The operator's first step. */
-  readonly next?: string;
-  /** The dangerous steps in `text` and `next`. */
-  readonly remedies?: readonly Remedy[];
+  readonly next?: Advice;
 }
 
 export function internalProblem(text: string): PollProblem {
@@ -49,7 +48,7 @@ export function internalProblem(text: string): PollProblem {
 
 /** The problem on one line. */
 export function problemText({ text, next }: PollProblem): string {
-  return next === undefined ? text : `${text} → ${next}`;
+  return next === undefined ? text : `${text} → ${textOf(next)}`;
 }
 
 type VisibilityInput = ClusterDownInput & {
@@ -72,7 +71,10 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
     if (unknown !== null) return [unknown];
     const clusterDown = clusterDownAlert(known, view);
     const order = bootOrder(known.state, view);
-    const next = clusterDown === null ? nextStep(known, view, order) : (order?.text ?? clusterDown.next);
+    const next =
+      clusterDown === null
+        ? withManualStep(firstStep(known, view, order), view.manualStep ?? null)
+        : (order?.next ?? clusterDown.next);
     const isDown = clusterDown !== null || reportsNoQuorum(view, decisions);
     const isUrgent = (isDown && !isOutageExpected(known, view)) || isTokenRejected(known, view);
     const manual = order === null ? manualVotesAdvice(known, view) : null;
@@ -81,10 +83,12 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
         view,
         `${view.awaitsVotes?.node} has no quorum without ${view.awaitsVotes?.other}`,
       );
-      const step = { next: manual.text, remedies: manual.remedies };
-      return [{ kind: 'sight', cluster: view.cluster, text, ...(isUrgent ? { urgent: true } : {}), ...step }];
+
+      return [
+        { kind: 'sight', cluster: view.cluster, text, ...(isUrgent ? { urgent: true } : {}), next: manual },
+      ];
     }
-    const remedies = [...(view.remedies ?? []), ...(next === order?.text ? order.remedies : [])];
+
     return (clusterDown === null ? view.problems : [clusterDown.text]).map(
       (text, index, all): PollProblem => ({
         kind: 'sight',
@@ -92,7 +96,6 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
         text: withClusterPrefix(view, text),
         ...(isUrgent ? { urgent: true } : {}),
         ...(index === all.length - 1 && next !== null ? { next } : {}),
-        ...(index === 0 && remedies.length > 0 ? { remedies } : {}),
       }),
     );
   });
@@ -127,7 +130,7 @@ function stalledApiProblem(known: VisibilityInput, view: ClusterView): PollProbl
     kind: 'sight',
     cluster: view.cluster,
     text: withClusterPrefix(view, `no API responds, although ProxWarden is running on ${nodes}`),
-    next: `run \`systemctl restart pveproxy pvedaemon\` on ${nodes}`,
+    next: toRun(onNode(stalledNodes(known, view), shellStep('systemctl restart pveproxy pvedaemon', 'none'))),
     withoutApi: listed(view.nodes.map(({ name }) => name)),
     ...(isOutageExpected(known, view) ? {} : { urgent: true }),
   };
@@ -181,18 +184,19 @@ function isTokenRejected(
 }
 
 /** The advice for a cluster that rejects the token, or that has no quorum although some nodes have power. */
-function nextStep(
+
+function firstStep(
   { state, inventory }: VisibilityInput,
   view: ClusterView,
   order: BootOrder | null,
-): string | null {
+): Advice | null {
   const { via, endpoints, bootedAlone, cluster } = view;
   if (via !== null || bootedAlone?.mayGoOn === true) return null;
   if (isTokenRejected({ inventory }, view))
-    return `if the token is lost or has expired, run \`${newTokenCommand(cluster)}\``;
+    return advice`if the token is lost or has expired, run ${newTokenStep(cluster)}`;
   if (!endpoints.some(({ ok, failure, silent }) => ok || (failure === 'network' && silent !== true)))
     return null;
-  if (order !== null) return order.text;
+  if (order !== null) return order.next;
   if (!endpoints.some(({ silent }) => silent === true))
     return isolatedNodes(view).length > 0 ? reconnectAdvice(view) : null;
   return `${POWER_ON_ADVICE}${state.clusters[cluster]?.nodes.length === 2 ? TWO_NODE_ADVICE : ''}`;
@@ -231,4 +235,8 @@ export function endpointProblems(observation: Observation): string[] {
 /** Prefixes `cluster home: …`, and removes the cluster's name after each address. */
 function withClusterPrefix({ cluster }: { readonly cluster: string }, problem: string): string {
   return `cluster ${cluster}: ${problem.replaceAll(clusterSuffix(cluster), '')}`;
+}
+
+function withManualStep(first: Advice | null, manual: Advice | null): Advice | null {
+  return first === null || manual === null ? (first ?? manual) : advice`${first}. Or, ${manual}`;
 }

@@ -8,6 +8,8 @@ import type { FenceSuspicion } from '../../model/cluster/fence-status.ts';
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { State } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { textOf } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 
 const WITHIN_MS = 60_000;
@@ -123,7 +125,7 @@ function recordNodeRecovered(kept: WrongPlugState, place: string): string[] {
   markSuspect(kept, place, alarm.at, []);
   const nodes = [place, ...alarm.others].map((key) => parseNodeKey(key).node);
   return [
-    `${nodes[0] ?? ''} is back online; the fences of ${listed(nodes)} are not trusted until \`proxwarden rehearse NODE\` has verified that each one powers off the right node`,
+    `${nodes[0] ?? ''} is back online; the fences of ${listed(nodes)} are not trusted until ${textOf(proxwarden('rehearse', 'NODE'))} has verified that each one powers off the right node`,
   ];
 }
 

@@ -9,6 +9,8 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { toRun } from '../../model/steps/steps.ts';
 import { getOwn } from '../../util/lists.ts';
 import { restoresAsRoot } from './host-settings.ts';
 import { blockingIssue, type RestoreIssue } from './issue.ts';
@@ -100,7 +102,7 @@ export function bridgeIssues(
     ...issues,
     blockingIssue(
       `${key} needs another bridge, and the token lacks VM.Config.Network`,
-      `run \`proxwarden init --rights --cluster ${cluster}\``,
+      toRun(proxwarden('init', [], { rights: true, cluster })),
     ),
   ];
 }

@@ -4,10 +4,11 @@
  */
 
 import type { ArchivedConfig, Mount } from '../../model/cluster/guest-config.ts';
-import { guestCommand } from '../../model/cluster/guest-kind.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { isPbsSnapshot } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { chained, guestStep } from '../../model/steps/steps.ts';
+import { advice } from '../../util/advice.ts';
 import { formatSize } from '../../util/units.ts';
 import { isCompressing, isOnZfs, type RestoreContent } from './disk-space.ts';
 import { capacityWarning, issueOfSource, type RestoreIssue } from './issue.ts';
@@ -51,10 +52,10 @@ export function compressedVolumeIssues(
   const dataBytes = isPbsSnapshot(backup.volid) ? backup.size : backup.unpackedBytes;
   if (dataBytes === undefined || dataBytes <= found.bytes * USABLE_SHARE) return [];
   const growth = `+${Math.ceil((dataBytes / USABLE_SHARE - found.bytes) / GIB)}G`;
-  const resize = found.volumes
-    .map(({ key }) => guestCommand({ vmid: guest.vmid }, 'resize', `${key} ${growth}`))
-    .join(' && ');
-  const fix = `run \`${resize}\` on its node, then create a new backup`;
+  const resize = chained(
+    found.volumes.map(({ key }) => guestStep({ vmid: guest.vmid }, 'resize', `${key} ${growth}`)),
+  );
+  const fix = advice`run ${resize} on its node, then create a new backup`;
   const isProven = found.isAll && (backup.unpackedBytes ?? 0) > found.bytes;
   const what = `its backup contains ${formatSize(dataBytes)}, which ${isProven ? 'does' : 'may'} not fit into its disks of ${formatSize(found.bytes)} without ZFS compression`;
   const issue = issueOfSource(what, fix, 'set failover.restoreStorage to a ZFS storage');

@@ -13,6 +13,8 @@ import {
 } from '../../model/cluster/resource-mappings.ts';
 import { isGranted } from '../../model/cluster/roles.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { toRun } from '../../model/steps/steps.ts';
 import { configText, listed } from '../../util/text.ts';
 import {
   blockingIssue,
@@ -43,7 +45,7 @@ export function deviceIssues(
     ...[...new Set(denied)].map((path) =>
       blockingIssue(
         `the restore needs Mapping.Use on ${configText(path)}, which the token lacks`,
-        'run `proxwarden init --rights`',
+        toRun(proxwarden('init', [], { rights: true })),
       ),
     ),
   ];

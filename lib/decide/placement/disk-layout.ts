@@ -11,6 +11,8 @@ import { isGranted } from '../../model/cluster/roles.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { Copy, FormerDisks } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice, joinAdvice } from '../../util/advice.ts';
 import { guestForTarget, targetLabel } from '../copies/clusters-and-vmids.ts';
 import { restoresAsRoot } from './host-settings.ts';
 import { lossIssue, type RestoreIssue } from './issue.ts';
@@ -76,11 +78,16 @@ export function diskLayout(input: LayoutInput, target: Target, view: LayoutView 
       const node = targetLabel(target, guest.cluster);
       const mapping = `{ rootfs: ${root}${key === 'rootfs' ? '' : `, ${key}: STORAGE`} }`;
       const fixes = [
-        ...(isDenied ? [`if the node has ${name}, run \`proxwarden init --rights\``] : []),
+        ...(isDenied
+          ? [advice`if the node has ${name}, run ${proxwarden('init', [], { rights: true })}`]
+          : []),
         // The inventory can't name the storage of a VM's disk.
         ...(config.vm === undefined ? [`set failover.restoreStorageOn: { ${node}: ${mapping} }`] : []),
       ];
-      return lossIssue(`${key} is restored to ${root} instead of ${name}`, fixes.join('; or ') || null);
+      return lossIssue(
+        `${key} is restored to ${root} instead of ${name}`,
+        joinAdvice(fixes, '; or ') || null,
+      );
     }),
   };
 }

@@ -3,6 +3,8 @@
 import type { HostPath, HostPaths, HostSetting } from '../../model/cluster/host-settings.ts';
 import { storageOf } from '../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { getOwn } from '../../util/lists.ts';
 import { configText } from '../../util/text.ts';
 import { needsRootRestore, settingLabel } from './host-settings.ts';
@@ -58,7 +60,7 @@ function fateOf(setting: HostSetting, rules: Rules, place: FitPlace): Fate {
   if (place.paths === null && (leftOn === undefined ? needsShell(setting, rules) : isOwnNode))
     return blocked(
       `the node's root shell is not available, and ${settingLabel(setting)} needs it`,
-      'check `shell` in the inventory; `proxwarden doctor` shows why it fails',
+      advice`check \`shell\` in the inventory; ${proxwarden('doctor')} shows why it fails`,
     );
   if (lines.length === 0) return { isKept: leftOn === undefined && kind !== 'device' };
   // Another node may have other hardware at a PCI address, and its own guests may use a USB device with the same ID.
@@ -158,7 +160,7 @@ function pathProblem(setting: HostSetting, rules: Rules, place: FitPlace, isOwnN
   return null;
 }
 
-function blocked(what: string, fix: string): Fate {
+function blocked(what: string, fix: Advice): Fate {
   return { ...KEPT, issue: blockingIssue(what, fix) };
 }
 

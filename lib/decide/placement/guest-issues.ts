@@ -9,6 +9,9 @@ import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { shellStep, toRun } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { configText, shellWord } from '../../util/text.ts';
 import { restoresAsRoot } from './host-settings.ts';
 import {
@@ -96,7 +99,7 @@ type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
   >;
 };
 
-const GRANT_DISKS = 'run `pveum role modify ProxWarden --append 1 --privs VM.Config.Disk` on a node';
+const GRANT_DISKS = advice`${toRun(shellStep('pveum role modify ProxWarden --append 1 --privs VM.Config.Disk', 'accept-risk'))} on a node`;
 
 /** The guest's own issues, which apply on every node. */
 export function guestIssues(
@@ -119,7 +122,7 @@ export function guestIssues(
       ? [
           blockingIssue(
             'the container is privileged, and the token needs Sys.Modify on / to restore it',
-            `${USE_ROOT_SHELL}, or ${GRANT_SYS_MODIFY}`,
+            advice`${USE_ROOT_SHELL}, or ${GRANT_SYS_MODIFY}`,
           ),
         ]
       : []),
@@ -127,7 +130,7 @@ export function guestIssues(
       ? [
           blockingIssue(
             'the restore must specify the disks individually, for which the token needs VM.Config.Disk on /vms',
-            `${GRANT_DISKS}, or restore all disks to one storage`,
+            advice`${GRANT_DISKS}, or restore all disks to one storage`,
           ),
         ]
       : []),
@@ -151,7 +154,7 @@ function mountIssues({ vmid }: RestoredGuest, mount: Mount): RestoreIssue[] {
     return [
       issueOfSource(
         `${mountName(mount)} has no size in the config, so Proxmox VE cannot recreate the disk`,
-        `run \`pct rescan --vmid ${vmid}\` on its node, then create a new backup`,
+        advice`run ${shellStep(`pct rescan --vmid ${vmid}`, 'none')} on its node, then create a new backup`,
       ),
     ];
   return mount.kind !== 'volume' && mount.key === 'rootfs'
@@ -197,7 +200,7 @@ function dataIssue(
     return {
       ...blockingIssue(
         `${key} uses the node's ${configText(source)}, which is not backed up`,
-        `if ${configText(source)} is a network share, add it to failover.shares (\`proxwarden init --keep-shares\`); for a copy without it, set failover.runWithout: [${configText(name)}]`,
+        advice`if ${configText(source)} is a network share, add it to failover.shares (${proxwarden('init', [], { 'keep-shares': true })}); for a copy without it, set failover.runWithout: [${configText(name)}]`,
       ),
       fixWithoutNode: `if ${configText(source)} is a network share, add it to failover.shares; for a copy without it, set failover.runWithout: [${configText(name)}]`,
       omits: omission.name,
@@ -213,7 +216,7 @@ function missingDataIssue(
 ): RestoreIssue | null {
   const { kind, key, source, by = '' } = omission;
   const { acceptLoss, restoreVia } = guest.failover;
-  const issue = (what: string, fix: string): RestoreIssue => omissionIssue(omission, acceptLoss, what, fix);
+  const issue = (what: string, fix: Advice): RestoreIssue => omissionIssue(omission, acceptLoss, what, fix);
   if (kind === 'path')
     return issue(
       `${by} excludes ${configText(source)} from every backup, so the copy lacks that data`,
@@ -241,27 +244,29 @@ function missingDataIssue(
       `set backup=1 on ${key} and create a new backup`,
     );
   const marked = mountValue({ ...mount, options: { ...mount.options, shared: '1' } }, '');
-  const share = `if every target node has the same data at ${configText(source)}, as with a NAS share, run \`pct set ${guest.vmid} --${key} ${shellWord(marked)}\` on its node`;
+  const share = advice`if every target node has the same data at ${configText(source)}, as with a NAS share, run ${shellStep(`pct set ${guest.vmid} --${key} ${shellWord(marked)}`, 'accept-risk')} on its node`;
   const what = `${mountName(mount)} is ${hostMountText(mount)}, which is not backed up`;
   if (restoreVia === 'api')
     return {
       ...issue(
         `${what} and which a token cannot restore${acceptLoss.includes(key) ? ', so the copy starts without it' : ''}`,
         mount.kind === 'bind' && !isShared
-          ? `if ${configText(source)} is a network share, run \`proxwarden init --root-shell --keep-shares\``
+          ? advice`if ${configText(source)} is a network share, run ${proxwarden('init', [], { 'root-shell': true, 'keep-shares': true })}`
           : USE_ROOT_SHELL,
       ),
       // `init` finds shares on the guest's node. A restore without the mount names the other disks.
       ...(isShared
         ? {}
-        : { fixWithoutNode: `for a copy without it, set failover.acceptLoss: [${key}], and ${GRANT_DISKS}` }),
+        : {
+            fixWithoutNode: advice`for a copy without it, set failover.acceptLoss: [${key}], and ${GRANT_DISKS}`,
+          }),
     };
   if (isShared) return null;
   const provide = `provide the same data at ${configText(source)} on every target node`;
   return {
     ...issue(
       `${what}; ${hostPathText(source)}`,
-      mount.kind === 'bind' ? `${share} and create a new backup` : provide,
+      mount.kind === 'bind' ? advice`${share} and create a new backup` : provide,
     ),
     fixWithoutNode: `${provide}, and set failover.acceptLoss: [${key}]`,
   };
@@ -275,7 +280,7 @@ function rawIssues(guest: RestoredGuest, { raw }: ArchivedConfig, token: boolean
     found.push(
       blockingIssue(
         `a token does not restore ${program.map(({ key }) => key).join(', ')}, so the copy would start its program as root in /`,
-        `${USE_ROOT_SHELL}; or set failover.acceptLoss: [lxc.init] to accept a copy without these lines`,
+        advice`${USE_ROOT_SHELL}; or set failover.acceptLoss: [lxc.init] to accept a copy without these lines`,
       ),
     );
   const names = [...new Set(raw.map(({ key }) => key))];
@@ -283,7 +288,7 @@ function rawIssues(guest: RestoredGuest, { raw }: ArchivedConfig, token: boolean
     found.push(
       lossIssue(
         `${names.length === 1 ? 'the raw line' : 'the raw lines'} ${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} dropped in a restore with a token`,
-        `to keep raw lines, ${USE_ROOT_SHELL}`,
+        advice`to keep raw lines, ${USE_ROOT_SHELL}`,
       ),
     );
   return found;

@@ -6,6 +6,8 @@
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy } from '../../model/cluster/resource-mappings.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { toRun } from '../../model/steps/steps.ts';
 import { listed } from '../../util/text.ts';
 import { formatSize } from '../../util/units.ts';
 import { hasShell } from './fit.ts';
@@ -96,7 +98,7 @@ export function coreIssues(
     ? [
         blockingIssue(
           'the copy needs fewer cores, and the token lacks VM.Config.CPU',
-          'run `proxwarden init --rights`',
+          toRun(proxwarden('init', [], { rights: true })),
         ),
       ]
     : [];

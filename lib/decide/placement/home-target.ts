@@ -3,6 +3,8 @@
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice } from '../../util/advice.ts';
 import { DAY_MS, formatAgo, formatDuration } from '../../util/units.ts';
 import { failoversWithinDay } from '../brakes/limits.ts';
 import type { Blocker } from './issue.ts';
@@ -42,8 +44,8 @@ function tooEarly(
   const within = (then: number | null, ms: number): then is number =>
     then !== null && then <= now && now - then < ms;
   // A planned move does not start a guest that has stopped, nor offer an older backup if its disks are lost.
-  const planned = record.failures === 0 ? ' --planned' : '';
-  const manual = `run \`proxwarden failover ${guest.name}${planned} --to ${node}\` to move the guest anyway`;
+  const planned = record.failures === 0;
+  const manual = advice`run ${proxwarden('failover', guest.name, { planned, to: node })} to move the guest anyway`;
   if (sourceAlive && within(outageAt, MIN_STABLE_MS))
     return {
       what: `the home node recovered from an outage ${formatAgo(outageAt, now)}, and for one day guests are not moved back from an online node`,
@@ -58,7 +60,7 @@ function tooEarly(
   return within(at, MIN_ONLINE_MS)
     ? {
         what: `the home node has been back online for ${formatDuration(now - at)}, and becomes a target after ${formatDuration(MIN_ONLINE_MS)}`,
-        fix: `wait, or run \`proxwarden failover ${guest.name}\``,
+        fix: advice`wait, or run ${proxwarden('failover', guest.name)}`,
         waits: true,
       }
     : null;

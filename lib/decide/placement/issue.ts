@@ -4,6 +4,9 @@ import type { Bridge } from '../../model/cluster/guest-config.ts';
 import type { NodeHardware } from '../../model/cluster/node-hardware.ts';
 import type { NodeView } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { shellStep, toRun } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 
 export interface RestoreIssue {
   /**
@@ -12,9 +15,9 @@ export interface RestoreIssue {
    */
   readonly what: string;
   /** The operator's fix; null: only another node helps. */
-  readonly fix: string | null;
+  readonly fix: Advice | null;
   /** Set if `fix` changes the guest, which needs its node: the alternative that does not, or null. */
-  readonly fixWithoutNode?: string | null;
+  readonly fixWithoutNode?: Advice | null;
   /**
    * `loses`: the restore works, but the copy lacks part of the original, or may lack something on its node. `tight`: it
    * works as long as the guests there don't use their full limits.
@@ -88,21 +91,20 @@ export interface RestoreTarget extends Readonly<NodeHardware> {
   readonly reservedDevices?: ((mappingPath: string) => number) | undefined;
 }
 
-export const USE_ROOT_SHELL = 'set failover.restoreVia: auto (`proxwarden init --root-shell`)';
+export const USE_ROOT_SHELL = advice`set failover.restoreVia: auto (${proxwarden('init', [], { 'root-shell': true })})`;
 
 /** `init` grants that role on `/` without propagation. */
-export const GRANT_SYS_MODIFY =
-  'run `pveum role modify ProxWardenGuard --append 1 --privs Sys.Modify` on a node, which also lets the token change datacenter settings';
+export const GRANT_SYS_MODIFY = advice`${toRun(shellStep('pveum role modify ProxWardenGuard --append 1 --privs Sys.Modify', 'accept-risk'))} on a node, which also lets the token change datacenter settings`;
 
 /** An issue that prevents the restore. */
-export function blockingIssue(what: string, fix: string | null): RestoreIssue {
+export function blockingIssue(what: string, fix: Advice | null): RestoreIssue {
   return { what, fix, severity: 'blocks' };
 }
 
 /** An issue that prevents the restore until the guest is changed on its own node, or the `alternative` is taken. */
-export function issueOfSource(what: string, change: string, alternative: string | null = null): RestoreIssue {
+export function issueOfSource(what: string, change: Advice, alternative: Advice | null = null): RestoreIssue {
   return {
-    ...blockingIssue(what, alternative === null ? change : `${change}; or ${alternative}`),
+    ...blockingIssue(what, alternative === null ? change : advice`${change}; or ${alternative}`),
     fixWithoutNode: alternative,
   };
 }
@@ -117,11 +119,11 @@ export function duringOutage(issues: readonly RestoreIssue[], node: string | und
 }
 
 /** A capacity warning: the restore works, but less is free than the copy may use. */
-export function capacityWarning(what: string, fix: string | null): RestoreIssue {
+export function capacityWarning(what: string, fix: Advice | null): RestoreIssue {
   return { what, fix, severity: 'tight' };
 }
 
 /** A loss: the restore works, but the copy lacks something. */
-export function lossIssue(what: string, fix: string | null): RestoreIssue {
+export function lossIssue(what: string, fix: Advice | null): RestoreIssue {
   return { what, fix, severity: 'loses' };
 }

@@ -2,6 +2,8 @@
 
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { StorageView } from '../../model/cluster/storage.ts';
+import { forNode, shellStep } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { formatSize } from '../../util/units.ts';
 import { freeSpaceReserve } from './disk-space.ts';
 
@@ -15,7 +17,7 @@ export interface LowStorage {
   /** `local-lvm on pve2`; a shared storage has no node. */
   readonly place: string;
   readonly text: string;
-  readonly fix: string;
+  readonly fix: Advice;
 }
 
 interface LowSpaceOptions {
@@ -56,7 +58,7 @@ export function lowStorages(view: ClusterView, { hasDisks, wasLow }: LowSpaceOpt
         storage,
         place,
         text: `${place} has only ${formatSize(free)} free (its reserve is ${formatSize(reserve)}); once it is full, its guests cannot write`,
-        fix: `free space or enlarge the storage; on ${node}, \`pvesm list ${storage}\` shows its disks`,
+        fix: advice`free space or enlarge the storage; on ${node}, ${forNode(node, shellStep(`pvesm list ${storage}`, 'none'))} shows its disks`,
       },
     ];
   });

@@ -1,6 +1,8 @@
 /** Finds the problems of a guest's network interfaces on one node: bridges, their ports and VLANs. Pure. */
 
 import type { Net } from '../../model/cluster/guest-config.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import { blockingIssue, capacityWarning, type RestoreIssue, type RestoreTarget } from './issue.ts';
 
@@ -14,7 +16,7 @@ export function netIssues(
     return [
       blockingIssue(
         `there is no bridge ${bridge} for ${key}`,
-        `create the bridge or vnet ${bridge} on ${node}; if it exists, run \`proxwarden doctor\``,
+        advice`create the bridge or vnet ${bridge} on ${node}; if it exists, run ${proxwarden('doctor')}`,
       ),
     ];
   if (found.vlanAware) {

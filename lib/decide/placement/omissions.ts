@@ -10,6 +10,7 @@ import { hasVerifiedExclusions, type Exclusions } from '../../model/cluster/node
 import { mappingOf } from '../../model/cluster/resource-mappings.ts';
 import type { FailoverAction } from '../../model/decision.ts';
 import type { State } from '../../model/state/state.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { blockingIssue, issueOfSource, lossIssue, type RestoreIssue } from './issue.ts';
 
 export interface Omission {
@@ -72,7 +73,7 @@ export function omissionIssue(
   { name, kind }: Pick<Omission, 'name' | 'kind'>,
   acceptLoss: readonly string[],
   what: string,
-  fix: string | null,
+  fix: Advice | null,
 ): RestoreIssue {
   const accept = `set failover.acceptLoss: [${name}] to accept the loss`;
   const needsNewBackup = kind === 'volume' || kind === 'path';
@@ -80,7 +81,7 @@ export function omissionIssue(
     ? lossIssue(what, null)
     : fix !== null && needsNewBackup
       ? issueOfSource(what, fix, accept)
-      : blockingIssue(what, fix === null ? accept : `${fix}; or ${accept}`);
+      : blockingIssue(what, fix === null ? accept : advice`${fix}; or ${accept}`);
   return { ...issue, omits: name };
 }
 

@@ -8,6 +8,8 @@ import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { mappingPath } from '../../model/cluster/resource-mappings.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { proxwarden, withFlags } from '../../model/steps/actions.ts';
+import { advice, type Step } from '../../util/advice.ts';
 import { quotedText } from '../../util/text.ts';
 import { KERNEL_DEVICES, keysDroppedByToken, restoresAsRoot } from './host-settings.ts';
 import { blockingIssue, type RestoreIssue } from './issue.ts';
@@ -105,8 +107,8 @@ export function rootSettingIssues(
   { name, failover }: Guest,
   config: ArchivedConfig,
   { rootSettings: saved, accepted = [], approval }: Trust,
-  command?: string,
-  instead = `then create a new one, or choose one from \`proxwarden backup list ${name}\` for --backup`,
+  command?: Step,
+  instead = advice`then create a new one, or choose one from ${proxwarden('backup list', name)} for --backup`,
 ): RestoreIssue[] {
   const isByToken = failover.restoreVia === 'api';
   const harmless = isByToken ? harmlessWithToken(config) : [];
@@ -114,12 +116,12 @@ export function rootSettingIssues(
   if (shown === null) return [];
   const code = approvalCode(rootDigests(config));
   if (approval === code && (isByToken || saved === undefined)) return [];
-  const approve = `if ${name} had all of them, run \`${command ?? `proxwarden failover ${name}`} --approve-settings ${code}\``;
+  const approve = advice`if ${name} had all of them, run ${withFlags(command ?? proxwarden('failover', name), { 'approve-settings': code })}`;
   if (saved !== undefined)
     return [
       blockingIssue(
         `the backup has root-only settings that ${name} was never seen with (${shown})`,
-        `find out who wrote that backup; ${instead}${isByToken && command !== undefined ? `; or, ${approve}` : ''}`,
+        advice`find out who wrote that backup; ${instead}${isByToken && command !== undefined ? advice`; or, ${approve}` : ''}`,
       ),
     ];
   if (!restoresAsRoot(failover, config)) return [];

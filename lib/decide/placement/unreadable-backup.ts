@@ -5,7 +5,8 @@
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf } from '../../model/cluster/volid.ts';
 import type { Copy } from '../../model/decision.ts';
-import { acceptLossCommand, chooseBackup } from '../backups/choose.ts';
+import { advice } from '../../util/advice.ts';
+import { acceptLossStep, chooseBackup } from '../backups/choose.ts';
 import { knownMacs } from '../backups/identity.ts';
 import type { GuestCase } from '../decision-input.ts';
 import type { Blocker } from './issue.ts';
@@ -29,8 +30,8 @@ export function nodesUnableToRead(
     what: `the node failed twice to read ${backup.volid}`,
     fix:
       older === null
-        ? `add another node to nodes, or try again with ${acceptLossCommand(guest, backup, rules)}`
-        : `to use the previous backup, run ${acceptLossCommand(guest, older, rules)}`,
+        ? advice`add another node to nodes, or try again with ${acceptLossStep(guest, backup, rules)}`
+        : advice`to use the previous backup, run ${acceptLossStep(guest, older, rules)}`,
   };
   return new Map(nodes.map((node) => [node, blocker]));
 }

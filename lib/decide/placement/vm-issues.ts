@@ -7,6 +7,8 @@
 import type { ArchivedConfig } from '../../model/cluster/guest-config.ts';
 import { whyUnsupported } from '../../model/inventory/combinations.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { shellStep } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { configText } from '../../util/text.ts';
 import { deviceIssues } from './device-issues.ts';
 import {
@@ -25,7 +27,7 @@ type RestoredGuest = Pick<ProtectedGuest, 'vmid'> & {
 
 interface VmLimitation {
   readonly what: string;
-  readonly fix: string;
+  readonly fix: Advice;
 }
 
 /** The settings of an inventory entry that work only for containers. */
@@ -65,7 +67,7 @@ export function vmIssues(
       ? [
           issueOfSource(
             'the VM is hibernated, so it cannot be backed up or stopped',
-            `unless another guest has replaced it, run \`qm resume ${vmid}\` on its node`,
+            advice`unless another guest has replaced it, run ${shellStep(`qm resume ${vmid}`, 'none')} on its node`,
           ),
         ]
       : []),

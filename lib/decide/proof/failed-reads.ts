@@ -8,6 +8,7 @@ import type { GateName } from '../../model/gate-rules.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
 import type { State } from '../../model/state/state.ts';
+import { joinAdvice, type Advice } from '../../util/advice.ts';
 import {
   isFromOtherGuest,
   otherResponderText,
@@ -118,12 +119,12 @@ export function stepAgainstResponse(
   target: Target,
   situation: Omit<Situation, 'now'>,
   started: ReadonlySet<string>,
-): string | null {
+): Advice | null {
   const { observation } = situation;
   const [, answered] = guestResponse(target, situation, started) ?? [];
   if (answered === undefined || hasResponded(observation, target)) return null;
   const stops = stopOtherGuests(Object.values(observation.probes).flat(), observation);
-  return stops.length === 0 ? silenceResponder(answered) : stops.join(', ');
+  return stops.length === 0 ? silenceResponder(answered) : joinAdvice(stops, ', ');
 }
 
 /** What other commands and runs have recorded that voids the request; null: it stands. */

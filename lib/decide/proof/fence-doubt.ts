@@ -5,8 +5,7 @@
 
 import { parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Proof } from '../../model/decision.ts';
-import { INTERNAL } from '../../model/internal.ts';
-import { advice } from '../../model/remedy.ts';
+import { advice } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
 import { confirmOff, ensureOff } from '../remedies/failed-node.ts';
@@ -35,8 +34,6 @@ export function withFenceDoubt(proof: Proof, input: ProofInput, asksToConfirm: b
   return {
     ...proof,
     rests: [...(asksToConfirm ? [`node ${node} does not respond`] : proof.rests), doubt.why],
-    ...(asksToConfirm && together !== null
-      ? { raise: proof.raise.with(0, together.text), [INTERNAL]: together.remedies }
-      : {}),
+    ...(asksToConfirm && together !== null ? { raise: proof.raise.with(0, together) } : {}),
   };
 }

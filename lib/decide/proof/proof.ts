@@ -1,14 +1,15 @@
 /** Determines how certain it is that a copy is not running, with a truth table over the evidence. Pure. */
 
-import { guestCommand, guestLabel } from '../../model/cluster/guest-kind.ts';
+import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import type { Proof, ProofLevel } from '../../model/decision.ts';
-import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
-import { advice, type Advice, type AdvicePart } from '../../model/remedy.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { guestStep, onNode, shellStep, toRun } from '../../model/steps/steps.ts';
+import { advice, joinAdvice, type Advice } from '../../util/advice.ts';
 import { formatDuration } from '../../util/units.ts';
 import { isSameVmid } from '../copies/clusters-and-vmids.ts';
-import { stopOrphanCommand } from '../copies/orphans.ts';
+import { stopOrphanStep } from '../copies/orphans.ts';
 import { otherResponderText, silenceResponder } from '../nodes/address-conflicts.ts';
 import { poweredNodeAdvice } from '../nodes/prove-off.ts';
 import { fenceDoubt } from '../nodes/wrong-plug.ts';
@@ -41,7 +42,7 @@ interface Row {
   readonly when: (e: Evidence) => boolean;
   readonly rests: (e: Evidence) => string[];
   /** `confirm`: an operator confirms that the node is powered off. */
-  readonly raise: 'confirm' | ((e: Evidence, input: ProofInput) => AdvicePart[]);
+  readonly raise: 'confirm' | ((e: Evidence, input: ProofInput) => (Advice | null)[]);
   /** An alternative to the confirmation. */
   readonly orElse?: string;
   readonly cause?: SharedCause;
@@ -76,7 +77,9 @@ export const TRUTH_TABLE: readonly Row[] = [
     level: 0,
     when: (e) => e.disagreement !== null,
     rests: (e) => [e.disagreement ?? ''],
-    raise: () => ['compare `pvecm status` on all nodes, and fix the cluster network'],
+    raise: () => [
+      advice`compare ${shellStep('pvecm status', 'none')} on all nodes, and fix the cluster network`,
+    ],
   },
   {
     row: 'alive, and its config has been moved away from under it',
@@ -305,13 +308,13 @@ export function isProofSufficient(
 export function stepsToRaiseProof(
   { raise }: Pick<Proof, 'raise'>,
   demanded: Parameters<typeof requiredLevel>[0],
-): string[] {
+): Advice[] {
   return requiredLevel(demanded) > 1 ? raise.slice(0, 1) : [...raise];
 }
 
 /** Words the steps that would raise a proof to the required level as one sentence. */
 export function adviceToRaiseProof(proof: Proof, demanded: Parameters<typeof requiredLevel>[0]): Advice {
-  return { text: stepsToRaiseProof(proof, demanded).join('; '), remedies: proof[INTERNAL] ?? [] };
+  return joinAdvice(stepsToRaiseProof(proof, demanded), '; ');
 }
 
 /**
@@ -341,14 +344,13 @@ export function proofOf(input: ProofInput): Proof {
   if (found === undefined) throw new Error('no row of the truth table matches');
   const { row, level, rests, raise, orElse } = found;
   const steps = raise === 'confirm' ? [powerOffStep(input), orElse ?? null] : raise(evidence, input);
-  const ways = steps.flatMap((step) => advice`${step}` ?? []);
+
   return withFenceDoubt(
     {
       row,
       level,
       rests: rests(evidence),
-      raise: ways.map(({ text }) => text),
-      [INTERNAL]: ways[0]?.remedies ?? [],
+      raise: steps.filter((step) => step !== null),
     },
     input,
     raise === 'confirm',
@@ -360,22 +362,22 @@ export function sharedCauseOf(proof: Proof): SharedCause | undefined {
 }
 
 /** Returns the advice for an online node that does not respond to a read, which is no reason to stop anything. */
-export function checkApiAdvice(node: string): string {
-  return `run \`systemctl status pveproxy pvedaemon\` on ${node}, and fix the error that it or the API reports`;
+export function checkApiAdvice(node: string): Advice {
+  return advice`${toRun(onNode(node, shellStep('systemctl status pveproxy pvedaemon', 'none')))}, and fix the error that it or the API reports`;
 }
 
-function stopAdvice(e: Evidence, { observation, state, copy, isSource }: ProofInput): string {
+function stopAdvice(e: Evidence, { observation, state, copy, isSource }: ProofInput): Advice {
   if (e.movedFor !== null)
-    return `run \`${stopOrphanCommand(e)}\` on ${e.node} to stop the guest that runs without a config`;
-  const unlock = e.hasStaleLock ? `run \`${guestCommand(e, 'unlock')}\` on ${e.node}, then ` : '';
+    return advice`${toRun(onNode(e.node, stopOrphanStep(e)))} to stop the guest that runs without a config`;
+  const unlock = e.hasStaleLock ? advice`${toRun(onNode(e.node, guestStep(e, 'unlock')))}, then ` : '';
   const { status, onboot } = detailOfCopy(observation, copy) ?? {};
   const isCurrent = Object.values(state.containers).some(
     ({ current }) => current !== null && isSameVmid(current, copy),
   );
   // Without scheduled runs, nothing has done that since the node returned.
   if (status === 'stopped' && onboot === true && isSource !== true && !isCurrent)
-    return `${unlock}run \`proxwarden reconcile\`, which sets onboot=0 on ${guestLabel(e)}`;
-  return `${unlock}stop ${guestLabel(e)} on ${e.node} and set onboot=0`;
+    return advice`${unlock}run ${proxwarden('reconcile')}, which sets onboot=0 on ${guestLabel(e)}`;
+  return advice`${unlock}stop ${guestLabel(e)} on ${e.node} and set onboot=0`;
 }
 
 function powerOffStep(input: ProofInput): Advice | null {

@@ -6,8 +6,8 @@
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import type { ProtectedGuest, Inventory } from '../../model/inventory/inventory.ts';
-import { advice } from '../../model/remedy.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { advice } from '../../util/advice.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
 import { fail, pass } from '../gate.ts';
 import { allOffAdvice } from '../nodes/prove-off.ts';

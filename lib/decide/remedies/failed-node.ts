@@ -5,7 +5,9 @@ import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
-import { advice, joinAdvice, type Advice, type AdvicePart, type Remedy } from '../../model/remedy.ts';
+import { proxwarden, withFlags } from '../../model/steps/actions.ts';
+import { onNode } from '../../model/steps/steps.ts';
+import { advice, joinAdvice, mapAdvice, type Advice, type Step } from '../../util/advice.ts';
 import { unlessLastNode } from './last-node.ts';
 
 export type Clusters = Pick<Inventory, 'clusters'>;
@@ -24,26 +26,22 @@ export function isWorking(view: ClusterView | undefined, node: string): boolean 
   );
 }
 
-function unlessWorking(
-  seen: Pick<Observed, 'observation'>,
-  target: Target,
-  text: string,
-  remedy: Omit<Remedy, 'subject'>,
-): Advice | null {
+function unlessWorking(seen: Pick<Observed, 'observation'>, target: Target, step: Step): Step | null {
   const view = seen.observation.clusters[target.cluster];
-  return isWorking(view, target.node) ? null : unlessLastNode(seen, target, text, remedy);
+  return isWorking(view, target.node) ? null : unlessLastNode(seen, target, step);
 }
 
-export function failoverNodeCommand(
+export function failoverNodeStep(
   { clusters }: Clusters,
   target: Target,
   isQualified = Object.keys(clusters).length > 1,
-): string {
-  return `proxwarden failover --node ${isQualified ? nodeKey(target) : target.node}`;
+): Step {
+  return proxwarden('failover', [], { node: isQualified ? nodeKey(target) : target.node });
 }
 
-export function fenceOffCommand({ clusters }: Clusters, target: Target): string {
-  return `proxwarden fence off ${Object.keys(clusters).length > 1 ? nodeKey(target) : target.node} --yes ${target.node}`;
+export function fenceOffStep({ clusters }: Clusters, target: Target): Step {
+  const name = Object.keys(clusters).length > 1 ? nodeKey(target) : target.node;
+  return proxwarden('fence off', name, { yes: target.node });
 }
 
 /** A confirmation is refused while the node's plug is on. */
@@ -57,32 +55,39 @@ export function isPlugOn({ inventory, observation }: Observed, target: Target): 
 
 /** Marks the steps of a sentence that first has the operator check whether the node has failed. */
 export function ifFailed(steps: Advice | null): Advice | null {
-  return steps && { ...steps, remedies: steps.remedies.map((remedy) => ({ ...remedy, ifFailed: true })) };
+  return steps === null ? null : mapAdvice(steps, { step: (step) => ({ ...step, ifFailed: true }) });
 }
 
 /** A loose cable is likelier than a failure, and is easy to check. */
-export function afterCableCheck(node: string, steps: AdvicePart): Advice | null {
+export function afterCableCheck(node: string, steps: Advice | null): Advice | null {
   return ifFailed(advice`check the network cable of ${node}; if it is connected, ${steps}`);
 }
 
 export function ensureOff(seen: Pick<Observed, 'observation'>, target: Target): Advice | null {
-  return unlessWorking(seen, target, `make sure that ${target.node} is powered off`, { kind: 'power-off' });
+  return advice`${unlessWorking(seen, target, ensureOffStep(target.node))}`;
 }
 
 /** For a node that must lose power whatever its plug or its power button do. */
 export function unplug(seen: Pick<Observed, 'observation'>, target: Target): Advice | null {
-  return unlessWorking(seen, target, unplugText(target.node), { kind: 'power-off' });
+  return advice`${unlessWorking(seen, target, unplugStep(target.node))}`;
 }
 
-export function unplugText(node: string): string {
-  return `unplug ${node}'s power cord`;
+export function unplugStep(node: string): Step {
+  return { harm: 'power-off', byHand: `unplug ${node}'s power cord` };
+}
+
+export function ensureOffStep(node: string): Step {
+  return { harm: 'power-off', byHand: `make sure that ${node} is powered off` };
+}
+
+export function confirmStep(target: Target, despitePower = false): Step {
+  return proxwarden('fence confirm', nodeKey(target), { 'despite-power': despitePower });
 }
 
 /** Also null if the node has no fence that can switch its power. */
 export function switchOff(seen: Observed, target: Target): Advice | null {
   if (!fencesOf(seen.inventory, target).some(switchesPower)) return null;
-  const command = fenceOffCommand(seen.inventory, target);
-  return unlessWorking(seen, target, `run \`${command}\``, { kind: 'power-off', command });
+  return advice`run ${unlessWorking(seen, target, fenceOffStep(seen.inventory, target))}`;
 }
 
 interface FailOverOptions {
@@ -98,17 +103,16 @@ export function failOver(
   target: Target,
   { runOn, despitePower = false, isQualified }: FailOverOptions = {},
 ): Advice | null {
-  const command = `${failoverNodeCommand(seen.inventory, target, isQualified)}${despitePower ? ' --despite-power' : ''}`;
-  return runOn === undefined
-    ? unlessWorking(seen, target, `run \`${command}\``, { kind: 'fail-over', command })
-    : unlessWorking(seen, target, `run \`${command}\` on ${runOn}`, { kind: 'fail-over', command, runOn });
+  const step = withFlags(failoverNodeStep(seen.inventory, target, isQualified), {
+    'despite-power': despitePower,
+  });
+  return advice`run ${unlessWorking(seen, target, runOn === undefined ? step : onNode(runOn, step))}`;
 }
 
 /** For the node that is left of two, and has no quorum. It needs no poll, since that node runs. */
 export function continueFrom(inventory: Clusters, survivor: string, target: Target): Advice | null {
-  const command = failoverNodeCommand(inventory, target);
-  const off = unlessLastNode({ survivor }, target, unplugText(target.node), { kind: 'power-off' });
-  return advice`${off}, then ${unlessLastNode({ survivor }, target, `run \`${command}\``, { kind: 'fail-over', command })}`;
+  const off = unlessLastNode({ survivor }, target, unplugStep(target.node));
+  return advice`${off}, then run ${unlessLastNode({ survivor }, target, failoverNodeStep(inventory, target))}`;
 }
 
 /** The start of a sentence, for nodes whose fences accept no confirmation yet; empty: all accept one. */
@@ -127,9 +131,8 @@ export function confirmOff(
   targets: readonly Target[],
   despitePower: (target: Target) => boolean = () => false,
 ): Advice | null {
-  const commands = targets.map((target) => {
-    const command = `proxwarden fence confirm ${nodeKey(target)}${despitePower(target) ? ' --despite-power' : ''}`;
-    return unlessWorking(seen, target, `\`${command}\``, { kind: 'confirm-off', command });
-  });
+  const commands = targets.map((target) =>
+    unlessWorking(seen, target, confirmStep(target, despitePower(target))),
+  );
   return advice`${allowConfirmation(seen.inventory, targets)}run ${joinAdvice(commands, ' and ')}`;
 }

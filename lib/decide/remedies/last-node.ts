@@ -7,8 +7,8 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import type { Advice, Remedy } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
+import type { Step } from '../../util/advice.ts';
 
 /** A poll, the record of earlier polls, or another node that is known to run. */
 export type NodeKnowledge =
@@ -37,13 +37,6 @@ function showsOtherNodes({ clusters }: Pick<Observation, 'clusters'>, { cluster,
   );
 }
 
-export function unlessLastNode(
-  known: NodeKnowledge,
-  target: Target,
-  text: string,
-  remedy: Omit<Remedy, 'subject'>,
-): Advice | null {
-  return canContinueWithout(known, target)
-    ? { text, remedies: [{ ...remedy, subject: nodeKey(target) }] }
-    : null;
+export function unlessLastNode(known: NodeKnowledge, target: Target, step: Step): Step | null {
+  return canContinueWithout(known, target) ? { ...step, subject: nodeKey(target) } : null;
 }

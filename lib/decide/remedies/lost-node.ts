@@ -7,15 +7,17 @@ import { fencesOf, nodeKey } from '../../model/cluster/node-key.ts';
 import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import { switchesPower } from '../../model/inventory/fence.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { advice, type Advice, type Remedy } from '../../model/remedy.ts';
 import type { State } from '../../model/state/state.ts';
+import { advice, type Advice, type Step } from '../../util/advice.ts';
 import {
   allowConfirmation,
-  failoverNodeCommand,
-  fenceOffCommand,
+  failoverNodeStep,
+  fenceOffStep,
   ifFailed,
   type Clusters,
-  unplugText,
+  unplugStep,
+  confirmStep,
+  ensureOffStep,
 } from './failed-node.ts';
 import { unlessLastNode } from './last-node.ts';
 
@@ -27,45 +29,37 @@ export interface Loss {
   readonly since: number;
 }
 
-function unlessBack(
-  { state, target, since }: Loss,
-  text: string,
-  remedy: Omit<Remedy, 'subject'>,
-): Advice | null {
+function unlessBack({ state, target, since }: Loss, step: Step): Step | null {
   return (state.lastSeenOnline[nodeKey(target)] ?? 0) > since + MEMBERSHIP_LAG_MS
     ? null
-    : unlessLastNode({ state }, target, text, remedy);
-}
-
-function quoted(loss: Loss, kind: Remedy['kind'], command: string): Advice | null {
-  return unlessBack(loss, `\`${command}\``, { kind, command });
+    : unlessLastNode({ state }, target, step);
 }
 
 export function failOverIfFailed(loss: Loss, isQualified?: boolean): Advice | null {
-  const command = failoverNodeCommand(loss.inventory, loss.target, isQualified);
-  return ifFailed(advice`if ${loss.target.node} has failed, run ${quoted(loss, 'fail-over', command)}`);
+  const command = failoverNodeStep(loss.inventory, loss.target, isQualified);
+  return ifFailed(advice`if ${loss.target.node} has failed, run ${unlessBack(loss, command)}`);
 }
 
 export function confirmAgain(loss: Loss): Advice | null {
-  const command = quoted(loss, 'fail-over', failoverNodeCommand(loss.inventory, loss.target));
+  const command = unlessBack(loss, failoverNodeStep(loss.inventory, loss.target));
   return ifFailed(advice`if ${loss.target.node} is still powered off, confirm that again with ${command}`);
 }
 
-function confirmAfter(loss: Loss, step: string, flags = ''): Advice | null {
+function confirmAfter(loss: Loss, off: Step, despitePower = false): Advice | null {
   const { inventory, target } = loss;
-  const confirm = quoted(loss, 'confirm-off', `proxwarden fence confirm ${nodeKey(target)}${flags}`);
-  return advice`${unlessBack(loss, step, { kind: 'power-off' })}, then ${allowConfirmation(inventory, [target])}run ${confirm}`;
+  const confirm = unlessBack(loss, confirmStep(target, despitePower));
+  return advice`${unlessBack(loss, off)}, then ${allowConfirmation(inventory, [target])}run ${confirm}`;
 }
 
 /** For an operation that cannot end while a copy may be running on the node. */
 export function fenceForOperation(loss: Loss): Advice | null {
   const { inventory, target } = loss;
   return fencesOf(inventory, target).some(switchesPower)
-    ? advice`run ${quoted(loss, 'power-off', fenceOffCommand(inventory, target))}`
-    : confirmAfter(loss, `make sure that ${target.node} is powered off`);
+    ? advice`run ${unlessBack(loss, fenceOffStep(inventory, target))}`
+    : confirmAfter(loss, ensureOffStep(target.node));
 }
 
 /** A fence device that has failed may still report power. */
 export function afterFailedFence(loss: Loss): Advice | null {
-  return confirmAfter(loss, unplugText(loss.target.node), ' --despite-power');
+  return confirmAfter(loss, unplugStep(loss.target.node), true);
 }

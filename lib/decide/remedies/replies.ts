@@ -2,14 +2,16 @@
 
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { allowConfirmation, fenceOffCommand, type Clusters } from './failed-node.ts';
+import { shellStep } from '../../model/steps/steps.ts';
+import { advice, type Advice } from '../../util/advice.ts';
+import { allowConfirmation, confirmStep, ensureOffStep, fenceOffStep, type Clusters } from './failed-node.ts';
 
-export function verifyAndConfirm(inventory: Clusters, target: Target): string {
-  return `make sure that ${target.node} is powered off, then ${allowConfirmation(inventory, [target])}run \`proxwarden fence confirm ${nodeKey(target)}\``;
+export function verifyAndConfirm(inventory: Clusters, target: Target): Advice {
+  return advice`${ensureOffStep(target.node)}, then ${allowConfirmation(inventory, [target])}run ${confirmStep(target)}`;
 }
 
-export function afterPoweredConfirmation(inventory: Clusters, target: Target): string {
-  return `run \`${fenceOffCommand(inventory, target)}\` first; if you have verified that the node is powered off, repeat with --despite-power`;
+export function afterPoweredConfirmation(inventory: Clusters, target: Target): Advice {
+  return advice`run ${fenceOffStep(inventory, target)} first; if you have verified that the node is powered off, repeat with --despite-power`;
 }
 
 export function confirmationWarning(node: string): string {
@@ -21,6 +23,7 @@ export function afterDeclinedConfirmation(node: string): string {
 }
 
 /** `command` cannot ask, because it has no terminal or executes a plan. */
-export function confirmByFlag(command: string, target: Target): string {
-  return `make sure that ${target.node} is powered off, then run \`${command} --confirm-off ${nodeKey(target)}\``;
+export function confirmByFlag(command: string, target: Target): Advice {
+  const confirming = shellStep(`${command} --confirm-off ${nodeKey(target)}`, 'confirm-off');
+  return advice`${ensureOffStep(target.node)}, then run ${confirming}`;
 }

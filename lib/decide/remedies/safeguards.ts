@@ -4,19 +4,20 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import { sentinelsIn } from '../../model/cluster/sentinel.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { advice, type Advice } from '../../model/remedy.ts';
-import { failOver, unplug, unplugText, type Observed } from './failed-node.ts';
+import { onNode, shellStep } from '../../model/steps/steps.ts';
+import { advice, commandOf, type Advice, type Step } from '../../util/advice.ts';
+import { failOver, unplug, unplugStep, type Observed } from './failed-node.ts';
 import { unlessLastNode } from './last-node.ts';
 
 /** Only for a guest of a mutual pair without which ProxWarden could not ask for the confirmation to start it. */
 export const KEEP_ONBOOT =
   'set failover: { autostart: pve, returnRisk: accepted } and enable "Start at boot"';
 
-const LOWER_VOTES = 'pvecm expected 1';
+export const LOWER_VOTES = shellStep('pvecm expected 1', 'lower-votes');
 
 /** The same step for a prediction's list of commands. */
 export function lowerVotesLine(node: string, other: string): string {
-  return `${LOWER_VOTES}   # on ${node}, once ${other} is unplugged`;
+  return `${commandOf(LOWER_VOTES)}   # on ${node}, once ${other} is unplugged`;
 }
 
 /** Lets `node` continue without `other`, unless a node has quorum. The caller checks that `node` is not outdated. */
@@ -25,14 +26,10 @@ export function lowerVotes(
   { node, other }: { readonly node: string; readonly other: string },
 ): Advice | null {
   if (view.quorate) return null;
-  const command = LOWER_VOTES;
   const subject = nodeKey({ cluster: view.cluster, node });
-  const lower: Advice = {
-    text: `run \`${command}\` on ${node}`,
-    remedies: [{ kind: 'lower-votes', subject, command, runOn: node }],
-  };
+  const lower = { ...onNode(node, LOWER_VOTES), subject };
   const peer = { cluster: view.cluster, node: other };
-  return advice`${unlessLastNode({ survivor: node }, peer, unplugText(other), { kind: 'power-off' })}, then ${lower}`;
+  return advice`${unlessLastNode({ survivor: node }, peer, unplugStep(other))}, then run ${lower}`;
 }
 
 /** The operator's way to continue without one of two nodes. Quorum alone recovers no guest. */
@@ -52,21 +49,18 @@ export function acceptReturnRisk(
   target: Target,
   guest: string,
 ): Advice | null {
-  const accept: Advice = {
-    text: `set failover.returnRisk: accepted for ${guest}`,
-    remedies: [{ kind: 'accept-risk', subject: guest }],
-  };
-  return advice`${unplug(seen, target)} so that it stays off, then ${accept}`;
+  return advice`${unplug(seen, target)} so that it stays off, then ${acceptRisk('returnRisk', guest)}`;
 }
 
 /** The last resort for clusters that have never responded, so that no node of theirs can be confirmed off. */
 export function acceptUnseenRisk(views: readonly (ClusterView | undefined)[], guest: string): Advice | null {
   return views.some((view) => view !== undefined && view.nodes.length > 0)
     ? null
-    : {
-        text: `set failover.unseenRisk: accepted for ${guest}`,
-        remedies: [{ kind: 'accept-risk', subject: guest }],
-      };
+    : advice`${acceptRisk('unseenRisk', guest)}`;
+}
+
+function acceptRisk(key: 'returnRisk' | 'unseenRisk', guest: string): Step {
+  return { harm: 'accept-risk', byHand: `set failover.${key}: accepted for ${guest}`, subject: guest };
 }
 
 /**

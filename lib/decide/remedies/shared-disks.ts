@@ -3,13 +3,14 @@
  * another node, as in Proxmox VE's manual. Pure.
  */
 
-import { configPath, guestCommand } from '../../model/cluster/guest-kind.ts';
+import { configPath } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
-import { advice } from '../../model/remedy.ts';
 import type { Situation } from '../../model/situation.ts';
+import { chained, guestStep, onNode, shellStep } from '../../model/steps/steps.ts';
+import { advice, listedAdvice, textOf } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import { unplug } from './failed-node.ts';
 import { lowerVotes } from './safeguards.ts';
@@ -39,7 +40,10 @@ export function losslessRecovery(
     return {
       name,
       storages,
-      step: `\`mv ${paths.join(' ')} && ${guestCommand(current, 'start')}\` on ${node}`,
+      step: onNode(
+        node,
+        chained([shellStep(`mv ${paths.join(' ')}`, 'second-copy'), guestStep(current, 'start')]),
+      ),
     };
   });
   const first =
@@ -51,14 +55,11 @@ export function losslessRecovery(
     Infinity,
   );
   const storages = listed([...new Set(moves.flatMap((move) => move.storages))]);
-  const steps = advice`${first}, then run ${listed(
-    moves.map(({ step }) => step),
-    Infinity,
-  )}`;
+  const steps = advice`${first}, then run ${listedAdvice(moves.map(({ step }) => step))}`;
   return moves.length === 0 || steps === null
     ? []
     : [
-        `the disks of ${names} are on ${storages}, so this loses nothing if you do it before the failover: ${steps.text}`,
+        `the disks of ${names} are on ${storages}, so this loses nothing if you do it before the failover: ${textOf(steps)}`,
       ];
 }
 

@@ -1,21 +1,22 @@
 /** Gives the guests that wait for an operator because of their online node one cause and one command. Pure. */
 
-import { guestCommand } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Copy, Decision, Gate } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { Situation } from '../../model/situation.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { forNode, guestStep, onNode } from '../../model/steps/steps.ts';
+import { advice, listedAdvice, type Step } from '../../util/advice.ts';
 import { groupBy } from '../../util/lists.ts';
-import { listed } from '../../util/text.ts';
 import { leaveNodeAdvice } from '../backups/leave-node.ts';
 import type { Assessment } from '../decision-input.ts';
-import { fail, gateCause, stopAt, stoppingGate, withCause, withRemedy } from '../gate.ts';
+import { fail, gateCause, stopAt, stoppingGate, withCause } from '../gate.ts';
 import { silentAddresses } from '../health/futile-move.ts';
 import { backupFailureOf, sickNodeOf } from '../health/sick-node.ts';
 import { ifRebootTimesOut, startError } from '../in-place/in-place.ts';
-import { restartCorosyncCommand, isOutsideCluster } from '../nodes/disagreement.ts';
+import { restartCorosyncStep, isOutsideCluster } from '../nodes/disagreement.ts';
 import { whyLeftAlone } from './left-alone.ts';
 
 const MAX_SEPARATE_STEPS = 2;
@@ -62,7 +63,8 @@ function adviseHung(guests: OfOneNode, situation: Situation): Decision[] {
   const [{ current }] = guests;
   const leave = leaveNodeAdvice(current, guests, situation, { byPower: true });
   return withGate(guests, (stuck) => ({
-    ...withRemedy(stuck, `${stuck.flip}. If that does not help, ${leave}`),
+    ...stuck,
+    flip: advice`${stuck.flip}. If that does not help, ${leave}`,
     [INTERNAL]: { ...stuck[INTERNAL], sickNode: nodeKey(current) },
   }));
 }
@@ -90,29 +92,31 @@ function adviseStranded(guests: OfOneNode, situation: Situation): Decision[] {
       ? fail(
           'auto',
           `automatic failover is off, and ${cause}`,
-          `unless you can repair ${current.node}, ${leave}`,
+          advice`unless you can repair ${current.node}, ${leave}`,
         )
-      : fail('backup', stuck.evidence, `${stuck.flip}. If you cannot fix the cause, ${leave}`)),
+      : fail('backup', stuck.evidence, advice`${stuck.flip}. If you cannot fix the cause, ${leave}`)),
     [INTERNAL]: { ...stuck[INTERNAL], sickNode: nodeKey(current) },
   }));
 }
 
-function firstTryOf({ decision }: Waiting): string | undefined {
-  return gateCause(stoppingGate(decision), 'untried')?.command;
+function firstTryOf({ decision }: Waiting): 'start' | 'reboot' | undefined {
+  return gateCause(stoppingGate(decision), 'untried')?.verb;
 }
 
 /** Nothing blames the node yet, but many guests would each get their own steps. */
 function adviseInPlace(guests: OfOneNode): Decision[] {
   if (guests.length <= MAX_SEPARATE_STEPS) return [];
-  const commands = listed(
-    guests.map((guest) => `\`${firstTryOf(guest)}\``),
-    Infinity,
+  const commands = listedAdvice(
+    guests.map((guest, index) =>
+      (index === guests.length - 1 ? onNode : forNode)(
+        guest.current.node,
+        guestStep(guest.current, firstTryOf(guest) ?? 'start'),
+      ),
+    ),
   );
-  const rebooted = guests.flatMap((guest) =>
-    firstTryOf(guest) === guestCommand(guest.current, 'reboot') ? guest.current : [],
-  );
-  const steps = `run ${commands} on ${guests[0].current.node}${ifRebootTimesOut(rebooted)}; if that does not help, run \`${failoverOf(guests)}\``;
-  return withGate(guests, (stuck) => withRemedy(stuck, steps));
+  const rebooted = guests.flatMap((guest) => (firstTryOf(guest) === 'reboot' ? guest.current : []));
+  const steps = advice`run ${commands}${ifRebootTimesOut(rebooted)}; if that does not help, run ${failoverOf(guests)}`;
+  return withGate(guests, (stuck) => ({ ...stuck, flip: steps }));
 }
 
 function isFiltered({ decision }: Waiting): boolean {
@@ -137,7 +141,7 @@ function adviseFiltered(guests: OfOneNode, all: readonly Assessment[], situation
   const gate = fail(
     'answers',
     `several guests run on ${current.node}, but none responds: either their firewalls drop the checks, or ${current.node} does not forward their traffic`,
-    `try the services from another machine. If they respond there, admit the ProxWarden host in their firewalls; otherwise run \`${failoverOf(guests)}\``,
+    advice`try the services from another machine. If they respond there, admit the ProxWarden host in their firewalls; otherwise run ${failoverOf(guests)}`,
   );
   return withGate(guests, (stuck) =>
     withCause(guests.length > 1 ? gate : stuck, { kind: 'filtered', awaitsOthers }),
@@ -154,8 +158,11 @@ function withGate(guests: OfOneNode, replace: (stuck: Gate) => Gate): Decision[]
 }
 
 /** Names the guests, since `--node` skips those that have just booted or whose failure is in doubt. */
-function failoverOf(guests: OfOneNode): string {
-  return `proxwarden failover ${guests.map(({ guest }) => guest.name).join(' ')}`;
+function failoverOf(guests: OfOneNode): Step {
+  return proxwarden(
+    'failover',
+    guests.map(({ guest }) => guest.name),
+  );
 }
 
 /** Whether the failure does not count although it has lasted, and the guest's node may be the cause. */
@@ -172,12 +179,12 @@ function adviseInDoubt(guests: OfOneNode, { observation }: Situation): Decision[
     ? fail(
         'quorum',
         `${node} responds, but is outside the cluster, so its guests cannot be restarted or moved`,
-        `check its corosync link, then run \`${restartCorosyncCommand(observation.clusters[cluster])}\` on ${node}`,
+        advice`check its corosync link, then run ${onNode(node, restartCorosyncStep(observation.clusters[cluster]))}`,
       )
     : fail(
         'answers',
         verdict[INTERNAL]?.doubt ?? verdict.reason,
-        `try the services from another machine. If they respond there, check the network of the ProxWarden host; otherwise run \`${failoverOf(guests)}\``,
+        advice`try the services from another machine. If they respond there, check the network of the ProxWarden host; otherwise run ${failoverOf(guests)}`,
       );
   return guests.map(({ decision }) => stopAt(decision, 'wait', gate));
 }

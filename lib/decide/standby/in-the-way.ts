@@ -14,12 +14,14 @@ import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import type { Standby } from '../../model/copies/standby.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice } from '../../util/advice.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { requiredDiskBytes, restoredVolumes } from '../placement/disk-space.ts';
 import type { PlacementInput } from '../placement/placement-input.ts';
 import { choosePlacement, type Placement } from '../placement/placement.ts';
 import { resourceDemandOf } from '../placement/resource-demand.ts';
-import { failoverCommand } from '../refusal.ts';
+import { failoverStep } from '../refusal.ts';
 import { isLagAccepted, newestBackup, standbyLagMs } from './lag.ts';
 import { standbyModification } from './modified.ts';
 
@@ -34,7 +36,7 @@ export function withStandbyAdvice(input: GuestCase, search: PlacementInput, plac
       names.length === 1
         ? 'an unused standby, which is an older copy of its guest’s data'
         : 'unused standbys, which are older copies of their guests’ data';
-    const fix = `once no failover is running, run \`proxwarden standby drop ${names.join(' ')}\` to delete ${what}; if ${input.guest.name} is still down, run \`${failoverCommand(input.guest, input.request)}\``;
+    const fix = advice`once no failover is running, run ${proxwarden('standby drop', names)} to delete ${what}; if ${input.guest.name} is still down, run ${failoverStep(input.guest, input.request)}`;
     return {
       ...placement,
       rejected: [{ ...rejection, fix }, ...placement.rejected.filter((other) => other !== rejection)],

@@ -7,9 +7,10 @@ import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import { SAME_BOOT_MS } from '../../model/cluster/two-node.ts';
 import type { Cluster, Target } from '../../model/inventory/inventory.ts';
-import { advice, nextStep, type Remedy } from '../../model/remedy.ts';
 import type { Situation } from '../../model/situation.ts';
 import type { State } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
 import { nodesThatMissedFailover } from '../copies/outdated-view.ts';
@@ -33,8 +34,8 @@ export interface Refusal {
   readonly why: string;
   /** The part of `why` that belongs in the log. */
   readonly errors?: string;
-  readonly next: string;
-  readonly remedies?: Remedy[];
+  readonly next: Advice;
+
   /** Only the network of this node is in doubt, so an operator at a terminal may still confirm. */
   readonly needsTerminal?: true;
 }
@@ -91,19 +92,16 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
       : advice`${lowerVotes(view, nodes)}${advice`. To recover its guests, ${failOver(situation, peer, { runOn: node })}` ?? ''}`;
   const check = reconnectAdvice(view);
   const step = stepAgainstResponse(peer, situation, new Set());
-  const first = step === null ? '' : `${step}, `;
-  const next = {
-    next: check,
-    ...nextStep(ifFailed(advice`${check}. To continue without ${other}, ${first}${steps}`)),
-  };
+  const first = step === null ? '' : advice`${step}, `;
+  const next = ifFailed(advice`${check}. To continue without ${other}, ${first}${steps}`) ?? check;
   const outdated = outdatedRefusal(state, nodes);
   if (outdated !== null) return outdated;
   if (isReturning(situation, peer))
     return {
       why: `${other} has just responded again, and may be booting`,
-      next: `wait ${formatDuration(REJOIN_MS)} for the quorum, then run \`proxwarden status\``,
+      next: advice`wait ${formatDuration(REJOIN_MS)} for the quorum, then run ${proxwarden('status')}`,
     };
-  if (response !== null) return { why: response, ...next };
+  if (response !== null) return { why: response, next };
   if (view?.hasWeightedVotes === true) return weightedVotesRefusal(situation, view, nodes);
   if (view?.leftAlone === undefined)
     return { ...whyNoView(view, cluster), next: `power on ${other}, or check its network` };
@@ -114,7 +112,7 @@ export function loneRefusal(situation: Omit<Situation, 'now'>, nodes: TwoNodes):
     : {
         why: `only ${lost.count} of ${lost.total} canaries respond, so ${node} may be the one that is disconnected`,
         needsTerminal: true,
-        ...next,
+        next,
       };
 }
 
@@ -137,8 +135,7 @@ function weightedVotesRefusal(
   const steps = advice`${next}. If it has failed, and has not taken over guests while ${node} was off, ${lowerVotes(view, nodes)}, then ${failOver(situation, { cluster, node: other }, { runOn: node })}`;
   return {
     why: 'ProxWarden does not lower the votes, because the nodes do not have one vote each',
-    next,
-    ...nextStep(ifFailed(steps)),
+    next: ifFailed(steps) ?? next,
   };
 }
 

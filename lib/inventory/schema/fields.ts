@@ -3,6 +3,7 @@
 import * as z from 'zod';
 import type { HttpCall } from '../../model/inventory/fence.ts';
 import type { SecretRef } from '../../model/inventory/references.ts';
+import { textOf } from '../../util/advice.ts';
 import { ProxwardenError } from '../../util/errors.ts';
 import { isReserved } from '../../util/text.ts';
 import { formatDuration, parseDuration, DURATION_PATTERN } from '../../util/units.ts';
@@ -88,7 +89,7 @@ export function duration(limits: { minMs?: number; maxMs?: number } = {}): z.Zod
         ms = parseDuration(value);
       } catch (error) {
         if (!(error instanceof ProxwardenError)) throw error;
-        return refuse(context, error.message, error.hint ?? '');
+        return refuse(context, error.message, textOf(error.hint ?? ''));
       }
       if (ms < minMs) return refuse(context, 'is too short', `set at least ${formatDuration(minMs)}`);
       if (ms > maxMs) return refuse(context, 'is too long', `set at most ${formatDuration(maxMs)}`);

@@ -1,6 +1,8 @@
 /** The locks and the snapshot that a backup puts on a guest. */
 
-import { guestCommand, type GuestRef } from './guest-kind.ts';
+import { advice, joinAdvice, type Advice, type Step } from '../../util/advice.ts';
+import { forNode, guestStep, onNode, shellStep } from '../steps/steps.ts';
+import { type GuestRef } from './guest-kind.ts';
 
 /** The temporary snapshot of a container's backup in snapshot mode. Proxmox VE reserves the name for containers. */
 export const BACKUP_SNAPSHOT = 'vzdump';
@@ -32,19 +34,22 @@ export function isLockedForBackup(snapshots: readonly Snapshot[]): boolean {
 }
 
 /** Thaws a container, and is harmless if it is not frozen. Neither `pct unlock` nor `lxc-unfreeze` ends a backup's freeze. */
-export function thawCommand(vmid: number): string {
-  return `perl -MPVE::LXC -e 'PVE::LXC::thaw(${vmid})'`;
+export function thawStep(vmid: number): Step {
+  return shellStep(`perl -MPVE::LXC -e 'PVE::LXC::thaw(${vmid})'`, 'none');
 }
 
 /** What root runs after an interrupted backup. A container that it has left frozen still has the status `running`. */
-export function unlockCommands(guest: GuestRef, status: string | null | undefined): string[] {
+export function unlockSteps(guest: GuestRef, status: string | null | undefined): Step[] {
   const mayBeFrozen = guest.type !== 'qemu' && status === 'running';
-  return [...(mayBeFrozen ? [thawCommand(guest.vmid)] : []), guestCommand(guest, 'unlock')];
+  return [...(mayBeFrozen ? [thawStep(guest.vmid)] : []), guestStep(guest, 'unlock')];
 }
 
 export function unlockAdvice(
   guest: GuestRef & { readonly node: string },
   status: string | null | undefined,
-): string {
-  return `run \`${unlockCommands(guest, status).join('` to thaw it, then `')}\` on ${guest.node}`;
+): Advice {
+  const thaw = unlockSteps(guest, status)
+    .slice(0, -1)
+    .map((step) => forNode(guest.node, step));
+  return advice`run ${joinAdvice([...thaw, onNode(guest.node, guestStep(guest, 'unlock'))], ' to thaw it, then ')}`;
 }

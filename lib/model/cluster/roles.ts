@@ -1,12 +1,15 @@
 /** The privileges that ProxWarden needs in a cluster, and their paths. `init` grants them, and `doctor` checks them. */
 
+import { textOf, type Step } from '../../util/advice.ts';
 import { shellWord } from '../../util/text.ts';
+import { proxwarden } from '../steps/actions.ts';
+import { shellStep } from '../steps/steps.ts';
 
 /** The pool of the test copies that `drill` creates. */
 export const DRILL_POOL = 'proxwarden-drill';
 
-export function leavePoolCommand(vmid: number): string {
-  return `pveum pool modify ${DRILL_POOL} --vms ${vmid} --delete 1`;
+export function leavePoolStep(vmid: number): Step {
+  return shellStep(`pveum pool modify ${DRILL_POOL} --vms ${vmid} --delete 1`, 'none');
 }
 
 /**
@@ -168,7 +171,10 @@ export function grantCommand(path: string, anyOf: readonly string[], who: string
   const role = ownRole?.role ?? BUILT_IN.find(([prefix]) => privilege.startsWith(prefix))?.[1];
   // None of Proxmox's small built-in roles has privileges on the host itself, or on the programs in a guest.
   const made = role === undefined ? `pveum role add ProxWardenMore --privs ${privilege} && ` : '';
-  const where = role?.startsWith('ProxWarden') === true ? ' (its privileges: `proxwarden init --print`)' : '';
+  const where =
+    role?.startsWith('ProxWarden') === true
+      ? ` (its privileges: ${textOf(proxwarden('init', [], { print: true }))})`
+      : '';
   return `${made}${aclCommand(grantAt(path, privilege), role ?? 'ProxWardenMore', who)}${where}`;
 }
 

@@ -3,6 +3,8 @@
  * watchdog. Its HA entry also records the owner's consent, where every ProxWarden host reads it.
  */
 
+import { textOf } from '../../util/advice.ts';
+import { proxwarden } from '../steps/actions.ts';
 import type { GuestView } from './guest-view.ts';
 import type { HaEntry } from './ha.ts';
 
@@ -30,7 +32,7 @@ export function sentinelNotes(node: string): string {
   return [
     `ProxWarden sentinel of ${node}. Leave this VM started, and exclude it from backups. It stays paused, and has no disk or network.`,
     'It arms the HA watchdog: a node that is without quorum for about a minute resets with all its guests, so that ProxWarden can fail them over.',
-    'Before network work, run `proxwarden fence disarm`. To remove the sentinels, run `proxwarden uninstall --watchdog`.',
+    `Before network work, run ${textOf(proxwarden('fence disarm'))}. To remove the sentinels, run ${textOf(proxwarden('uninstall', [], { watchdog: true }))}.`,
   ].join('\n\n');
 }
 

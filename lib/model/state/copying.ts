@@ -1,6 +1,7 @@
 /** What a keeper remembers about the copying of backups. There is no queue: each pass compares the storages. */
 
 import * as z from 'zod';
+import { StoredAdvice } from '../steps/stored.ts';
 
 /** The stored name of the step that waits for an archive to be copied. */
 export const TRANSFER_STEP = 'transfer backup';
@@ -10,7 +11,7 @@ export const TransferProblem = z.object({
   at: z.number(),
   failures: z.number().int(),
   text: z.string(),
-  next: z.string(),
+  next: StoredAdvice,
   /** The problem needs an operator, or the last good backup is about to expire. */
   isAlerted: z.boolean(),
 });

@@ -1,6 +1,7 @@
 /** What ProxWarden remembers about its own backups of a guest. Losing it costs one more attempt. */
 
 import * as z from 'zod';
+import { StoredAdvice } from '../steps/stored.ts';
 
 export const NightlyRecord = z.object({
   /** When the archives are listed next, to see whether a backup is needed. */
@@ -11,7 +12,7 @@ export const NightlyRecord = z.object({
   /** Why the last one has failed. */
   cause: z.string().optional(),
   /** What removes that cause, if it is known. */
-  fix: z.string().optional(),
+  fix: StoredAdvice.optional(),
   /** When the archives were last listed. */
   listedAt: z.number().optional(),
 });
@@ -21,7 +22,7 @@ export type NightlyRecord = z.infer<typeof NightlyRecord>;
 export const UnsavedRecord = z.object({
   at: z.number(),
   text: z.string(),
-  next: z.string(),
+  next: StoredAdvice,
   /** The expected size of the archive; absent: the backup has not failed for lack of space. */
   bytes: z.number().optional(),
   /** What suspend mode needs beside the archive. */
@@ -42,7 +43,7 @@ export const BackupGaps = z.object({
   late: z.record(z.string(), z.object({ since: z.number(), newestAt: z.number() })),
   /** The guests that nothing backs up any more. `container` is null for one that the inventory does not list. */
   abandoned: z.array(
-    z.object({ container: z.string().nullable(), label: z.string(), text: z.string(), next: z.string() }),
+    z.object({ container: z.string().nullable(), label: z.string(), text: z.string(), next: StoredAdvice }),
   ),
 });
 export type BackupGaps = z.infer<typeof BackupGaps>;

@@ -1,9 +1,10 @@
 /** Explains PVE's error responses in one sentence: what happened and what to do. */
 
 import { DRILL_POOL, grantCommand, privilegesOf } from '../../model/cluster/roles.ts';
-import { newTokenCommand } from '../../model/cluster/token-advice.ts';
+import { newTokenStep } from '../../model/cluster/token-advice.ts';
 import { isDrillVmid } from '../../model/copies/drill.ts';
 import { clusterSuffix } from '../../model/fragments.ts';
+import { advice, type Advice } from '../../util/advice.ts';
 import type { Outcome } from '../../util/errors.ts';
 import { explainPveError } from './error-explanations.ts';
 import { isPeerCertificateError, outcomeOfStatus, type FailureKind } from './failure.ts';
@@ -24,7 +25,7 @@ export interface ErrorResponse {
 
 export interface Explanation {
   readonly message: string;
-  readonly hint: string | undefined;
+  readonly hint: Advice | undefined;
   readonly outcome: Outcome;
   readonly failure: FailureKind;
 }
@@ -59,7 +60,7 @@ export function explainResponse(response: ErrorResponse): Explanation {
   };
 }
 
-function unauthorised({ cluster, who, what, raw }: ErrorResponse): { message: string; hint: string } {
+function unauthorised({ cluster, who, what, raw }: ErrorResponse): { message: string; hint: Advice } {
   const serverText = raw === '' ? '401' : raw;
   if (!isTokenId(who))
     return {
@@ -68,7 +69,7 @@ function unauthorised({ cluster, who, what, raw }: ErrorResponse): { message: st
     };
   return {
     message: `${what}: the API${clusterSuffix(cluster)} rejects the token (${serverText}); check that ${who} exists, is not expired or disabled, and that the secret is correct`,
-    hint: `to replace the token of a cluster in the inventory, run \`${newTokenCommand(cluster)}\``,
+    hint: advice`to replace the token of a cluster in the inventory, run ${newTokenStep(cluster)}`,
   };
 }
 
@@ -85,7 +86,7 @@ const COPY_PRIVILEGES_HINT =
 /** The message for a 403. Most responses name the missing privilege; some only report that one is missing. */
 function forbidden({ cluster, who, what, raw }: ErrorResponse): {
   message: string;
-  hint: string | undefined;
+  hint: Advice | undefined;
 } {
   if (raw.includes(`pool '${DRILL_POOL}' does not exist`))
     return {
@@ -122,7 +123,7 @@ export function missingPrivilegeText(raw: string, who: string): string | null {
  */
 function peerFailure({ what, endpoint, node, status, raw }: ErrorResponse): {
   message: string;
-  hint: string | undefined;
+  hint: Advice | undefined;
 } {
   const who = node === null ? 'the destination node' : `node ${node}`;
   const onNode = node === null ? 'on that node' : `on ${node}`;

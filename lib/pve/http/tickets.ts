@@ -8,6 +8,7 @@
 
 import type * as z from 'zod';
 import { clusterSuffix } from '../../model/fragments.ts';
+import type { Advice } from '../../util/advice.ts';
 import { abortReason, DeadlineError, withDeadline, type Clock } from '../../util/clock.ts';
 import { registerSecret } from '../../util/redact.ts';
 import { formatDuration, MINUTE_MS } from '../../util/units.ts';
@@ -188,7 +189,7 @@ export function createTicketLogin(
     limitMs: number,
     signal: AbortSignal | undefined,
   ): unknown {
-    const fail = (message: string, failure: RequestError['failure'], hint?: string): RequestError =>
+    const fail = (message: string, failure: RequestError['failure'], hint?: Advice): RequestError =>
       new RequestError(message, { failure, outcome: 'not-sent', login: true, hint, cause: error });
     if (signal?.aborted === true)
       return fail(`${call.what}: aborted (${abortReason(signal).message})`, 'aborted');

@@ -7,6 +7,8 @@ import type { Operation } from '../../model/operation.ts';
 import { isPastSafeRollback } from '../../model/phase.ts';
 import type { Suspension, State } from '../../model/state/state.ts';
 import { stepLabel } from '../../model/step-names.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { textOf } from '../../util/advice.ts';
 import { formatAgo, formatUntil } from '../../util/units.ts';
 import { table } from './tables.ts';
 
@@ -15,7 +17,7 @@ export function pauseLines({ paused }: Pick<State, 'paused'>, now: number): stri
   return paused === null
     ? []
     : [
-        `${pauseText(paused, now)}; no automatic action is taken until you run \`proxwarden unpause\`${paused.until === null ? '' : ' or the pause expires'}`,
+        `${pauseText(paused, now)}; no automatic action is taken until you run ${textOf(proxwarden('unpause'))}${paused.until === null ? '' : ' or the pause expires'}`,
       ];
 }
 

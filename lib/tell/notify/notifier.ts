@@ -3,6 +3,7 @@
 import { mainTargets, type NotifyTarget } from '../../model/inventory/notify.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { thisProcess } from '../../state/lock/owner.ts';
+import { mapAdvice } from '../../util/advice.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import { groupBy } from '../../util/lists.ts';
 import { redact } from '../../util/redact.ts';
@@ -278,6 +279,8 @@ function sanitize(notice: Notice): Notice {
     key: redact(notice.key),
     title: plainText(redact(notice.title), 200),
     text: plainText(redact(notice.text), TEXT_MAX),
-    ...(notice.next === undefined ? {} : { next: plainText(redact(notice.next), TEXT_MAX) }),
+    ...(notice.next === undefined
+      ? {}
+      : { next: mapAdvice(notice.next, { words: (words) => redact(words).slice(0, TEXT_MAX) }) }),
   };
 }

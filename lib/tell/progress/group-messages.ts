@@ -1,5 +1,16 @@
 /** Merges messages about several guests into one line, however many failed with their node. Pure. */
 
+import { takesSeveral } from '../../model/steps/actions.ts';
+import {
+  advice,
+  distinctAdvice,
+  joinAdvice,
+  listedAdvice,
+  mapAdvice,
+  partsOf,
+  textOf,
+  type Advice,
+} from '../../util/advice.ts';
 import { getOwn, groupBy } from '../../util/lists.ts';
 import { listed } from '../../util/text.ts';
 
@@ -9,7 +20,7 @@ export interface GuestMessage {
   readonly title: string;
   readonly text: string;
   /** The operator's next step. */
-  readonly next?: string | undefined;
+  readonly next?: Advice | undefined;
 }
 
 export interface MessageGroup<T extends GuestMessage> {
@@ -42,7 +53,7 @@ export function groupHeadline({
 
 /** The reasons, followed by the next steps. */
 export function groupDetails(group: Group): string[] {
-  return [...reasonsOf(group), ...nextSteps(group.all).map((next) => `→ ${next}`)];
+  return [...reasonsOf(group), ...nextSteps(group.all).map((next) => `→ ${textOf(next)}`)];
 }
 
 type Group = Pick<MessageGroup<GuestMessage>, 'all'> & Partial<MessageGroup<GuestMessage>>;
@@ -69,22 +80,37 @@ export function reasonsOf({ all, subject }: Group): string[] {
   });
 }
 
-/** The next steps. `failover`, `failback` and `cleanup` take several names, so the guests share one command. */
-export function nextSteps(all: readonly GuestMessage[]): string[] {
-  const names = new Map<string, Set<string>>();
-  for (const { container, next } of all) {
-    if (next === undefined) continue;
-    const common = next.replaceAll(
-      /(`proxwarden (?:failover|failback|cleanup) )([^ `]+)/g,
-      (whole, command: string, name: string) => (name === container ? `${command}…` : whole),
-    );
-    names.set(common, (names.get(common) ?? new Set()).add(container ?? ''));
-  }
-  const steps = [...names].map(([next, those]) =>
-    next.replaceAll(/(`proxwarden \w+ )…/g, (_, command: string) => `${command}${[...those].join(' ')}`),
-  );
+/** The next steps. Guests whose advice differs only in their own names share the commands that take several. */
+export function nextSteps(all: readonly GuestMessage[]): Advice[] {
+  const advised = all.flatMap(({ container, next }) => (next === undefined ? [] : { container, next }));
+  const naming = ({ container, next }: (typeof advised)[number], names: readonly string[]): Advice =>
+    mapAdvice(next, {
+      step: (step) =>
+        'names' in step && step.names.join() === container && takesSeveral(step) ? { ...step, names } : step,
+    });
+  const joined = [...groupBy(advised, (each) => textOf(naming(each, ['*']))).values()].flatMap((same) => {
+    const names = [...new Set(same.flatMap(({ container }) => container ?? []))];
+    return same.slice(0, 1).map((first) => naming(first, names));
+  });
   // A step that already names several guests is the same for each.
-  return [...new Set(steps)];
+  return distinctAdvice(joined);
+}
+
+/** Joins the advice that differs only in its last command, as that for guests with different backups does. */
+export function joinLastSteps(all: readonly Advice[]): Advice[] {
+  const split = all.map((each) => {
+    const [last] = partsOf(each).slice(-1);
+    return typeof last === 'object' && 'action' in last
+      ? { start: joinAdvice(partsOf(each).slice(0, -1), ''), last, each }
+      : { start: each, last: '', each };
+  });
+  return [...groupBy(split, ({ start }) => textOf(start)).values()].flatMap((same) =>
+    same
+      .slice(0, 1)
+      .map(({ start, each }) =>
+        same.length === 1 ? each : advice`${start}${listedAdvice(same.map(({ last }) => last))}`,
+      ),
+  );
 }
 
 function predicateOf({ container, title }: GuestMessage): string {

@@ -7,8 +7,10 @@ import type { PruneEntry } from '../../decide/backups/prune.ts';
 import { RECENT_BACKUPS } from '../../decide/backups/to-inspect.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { INTERNAL } from '../../model/internal.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { textOf } from '../../util/advice.ts';
 import { groupBy } from '../../util/lists.ts';
-import { oneLine, shellWord } from '../../util/text.ts';
+import { oneLine } from '../../util/text.ts';
 import { formatSpan, formatSize, formatStamp } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
 import { wrapLines } from '../formats/wrap.ts';
@@ -168,6 +170,6 @@ export function protectedLines(rows: readonly PruneRow[]): string[] {
     .filter((row) => row[INTERNAL]?.isProtected === true)
     .map(
       ({ container, volid, size }) =>
-        `a protected backup (${formatSize(size)}) is never pruned; to release it, run \`proxwarden backup unprotect ${container} --volid ${shellWord(volid)}\``,
+        `a protected backup (${formatSize(size)}) is never pruned; to release it, run ${textOf(proxwarden('backup unprotect', container, { volid }))}`,
     );
 }

@@ -5,6 +5,8 @@ import { removableEntries, type CleanupPlan } from '../../decide/leftovers/clean
 import { lossText, type Loss } from '../../decide/leftovers/unique-data.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import { storedKind } from '../../model/cluster/guest-kind.ts';
+import { forNode, onNode, shellStep } from '../../model/steps/steps.ts';
+import { textOf } from '../../util/advice.ts';
 import { formatSize } from '../../util/units.ts';
 import { table } from '../formats/tables.ts';
 
@@ -57,7 +59,7 @@ export function cleanupText(
 ): string {
   const gates = shown.map(
     ({ gate, ok, evidence, flip }) =>
-      `  ${ok ? 'pass' : 'FAIL'}  ${gate.padEnd(7)}  ${evidence}${ok || flip === null ? '' : `\n        to fix: ${flip}`}`,
+      `  ${ok ? 'pass' : 'FAIL'}  ${gate.padEnd(7)}  ${evidence}${ok || flip === null ? '' : `\n        to fix: ${textOf(flip)}`}`,
   );
   const gate = plan.gates.find((g) => !g.ok);
   const toDelete = rows.filter((r) => r.remove);
@@ -89,7 +91,7 @@ export function cleanupText(
       type === 'qemu'
         ? []
         : [
-            `  to inspect CT ${vmid} first, run \`pct mount ${vmid}\` on ${node}, look in /var/lib/lxc/${vmid}/rootfs, then run \`pct unmount ${vmid}\``,
+            `  to inspect CT ${vmid} first, run ${textOf(onNode(node, shellStep(`pct mount ${vmid}`, 'none')))}, look in /var/lib/lxc/${vmid}/rootfs, then run ${textOf(forNode(node, shellStep(`pct unmount ${vmid}`, 'none')))}`,
           ],
     ),
     // The side effects of a delete without `purge` are from Proxmox's source, and unmeasured.

@@ -5,6 +5,8 @@ import { failOverIfFailed } from '../../decide/remedies/lost-node.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { textOf } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { NodeRow } from './node-table.ts';
@@ -45,7 +47,7 @@ export function graceLines({ inventory, state, nodes, busy, isScheduled, now }: 
     );
     return [
       `${name} is offline; the grace period of ${listed(waiting.map(({ container }) => container))} ends ${ends} (nodeGrace)`,
-      `  → ${isScheduled ? 'wait' : 'run `proxwarden check-and-failover` after that time'}${failOver === null ? '' : `, or ${failOver.text}`}`,
+      `  → ${isScheduled ? 'wait' : `run ${textOf(proxwarden('check-and-failover'))} after that time`}${failOver === null ? '' : `, or ${textOf(failOver)}`}`,
     ];
   });
 }

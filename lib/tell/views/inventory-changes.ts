@@ -1,6 +1,8 @@
 /** Describes inventory changes as text and as a pull request comment. Pure. */
 
 import type { InventoryChange } from '../../inventory/changes.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { textOf } from '../../util/advice.ts';
 import { groupBy } from '../../util/lists.ts';
 import { counted, listed, plainText } from '../../util/text.ts';
 
@@ -98,7 +100,7 @@ export function changesMarkdown(
   const whole = `${lines.join('\n')}\n`;
   return whole.length <= MAX_COMMENT_LENGTH
     ? whole
-    : `${lines.slice(0, 3).join('\n')}\n\nThe list is too long for a comment. Run \`proxwarden validate --against\` on both versions.\n`;
+    : `${lines.slice(0, 3).join('\n')}\n\nThe list is too long for a comment. Run ${textOf(proxwarden('validate', [], { against: [] }))} on both versions.\n`;
 }
 
 function shown(details: readonly string[]): string[] {

@@ -16,6 +16,8 @@ import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.
 import type { Situation } from '../../model/situation.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import { storedDecision } from '../../model/state/told.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { textOf } from '../../util/advice.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { StatusRow } from './status-table.ts';
 
@@ -49,7 +51,7 @@ export function withNextStep(
   const time = leftMs <= 0 ? 'at the next poll' : `in about ${formatDuration(leftMs)}`;
   const when = failedGates.every((gate) => TIMED_GATES.has(gate))
     ? time
-    : `after a wait that \`proxwarden decide ${guest.name}\` explains`;
+    : `after a wait that ${textOf(proxwarden('decide', guest.name))} explains`;
   const cause = obstacle === undefined ? '' : `, because ${obstacle.evidence}`;
   return { ...row, detail: `${row.detail}; next: ${step} ${when}${cause}` };
 }

@@ -7,6 +7,8 @@ import type { Inventory, ProtectedGuest } from '../../model/inventory/inventory.
 import type { Operation } from '../../model/operation.ts';
 import type { GuestState, State } from '../../model/state/state.ts';
 import { operationLabel } from '../../model/step-names.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { textOf } from '../../util/advice.ts';
 import { formatAgo } from '../../util/units.ts';
 import { statusRows, type StatusRow } from './status-table.ts';
 
@@ -63,7 +65,7 @@ function afterLaterStop(row: StatusRow, record: GuestState, stored: Stored): Sta
   if (op === undefined) return null;
   // Their details name the operation already.
   if (op.status === 'running' || row.error !== null) return { ...row, verdict: 'unhealthy', latencyMs: null };
-  const detail = `not polled since its ${operationLabel(op)} stopped it; run \`proxwarden check\``;
+  const detail = `not polled since its ${operationLabel(op)} stopped it; run ${textOf(proxwarden('check'))}`;
   return { ...row, verdict: 'inconclusive', latencyMs: null, detail };
 }
 
@@ -82,7 +84,7 @@ function afterExpiry(
   const skippedMs = areRunsRecent ? Math.max(0, ...guest.checks.map(({ intervalMs = 0 }) => intervalMs)) : 0;
   if (now - seenAt <= lifetimeMs + skippedMs) return null;
   const isBusy = operations.some(({ container, status }) => container === guest.name && status === 'running');
-  const detail = `last seen healthy ${formatAgo(seenAt, now)}; run \`proxwarden check\``;
+  const detail = `last seen healthy ${formatAgo(seenAt, now)}; run ${textOf(proxwarden('check'))}`;
   const isExplained = isBusy || row.error !== null || row.maintenance !== null;
   return { ...row, verdict: 'unknown', latencyMs: null, detail: isExplained ? row.detail : detail };
 }

@@ -1,6 +1,7 @@
 /** Checks the messages that a user gets for any error. */
 
 import assert from 'node:assert/strict';
+import { textOf } from '../../../lib/util/advice.ts';
 import { ProxwardenError } from '../../../lib/util/errors.ts';
 
 /** Characters that may never be printed: they rewrite a terminal, or a reader's view of a line. */
@@ -46,9 +47,9 @@ export function assertClear(
   assert.ok(error instanceof ProxwardenError, error instanceof Error ? (error.stack ?? '') : String(error));
   assert.notEqual(error.message.trim(), '');
   for (const text of [error.message, error.hint ?? '']) {
-    assertReadable(text, 'the message');
-    if (!lines) assert.doesNotMatch(text, /\n/, 'one line');
-    for (const line of text.split('\n'))
+    assertReadable(textOf(text), 'the message');
+    if (!lines) assert.doesNotMatch(textOf(text), /\n/, 'one line');
+    for (const line of textOf(text).split('\n'))
       assert.ok(line.length < 2_000, `a line of ${line.length} characters`);
   }
   seen += 1;

@@ -8,6 +8,7 @@ import { uninstallFromCluster } from '../../../lib/features/setup/cli/uninstall-
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import type { BackupSpec, BackupJobSpec, StorageSpec, VmSpec, WorldSpec } from '../../../lib/lab/spec.ts';
 import type { HostRoute } from '../../../lib/model/runtime.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { InputError } from '../../../lib/util/errors.ts';
 import { person } from './init-person.ts';
 import { rootStage } from './init-stage-root.ts';
@@ -316,6 +317,6 @@ test('a second init offers the job that the first did not create, even without n
     init(initContext('home', { passwordFile, yes: true })),
     (error) =>
       error instanceof InputError &&
-      /^this host does not monitor the guests yet; .*`proxwarden install`/.test(error.hint ?? ''),
+      /^this host does not monitor the guests yet; .*`proxwarden install`/.test(textOf(error.hint ?? '')),
   );
 });

@@ -9,6 +9,7 @@ import { init } from '../../../lib/features/setup/cli/init/init.ts';
 import type { InitResult } from '../../../lib/features/setup/cli/init/types.ts';
 import type { InitFlags } from '../../../lib/features/setup/cli/init/types.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { FailedError, InputError, PveError } from '../../../lib/util/errors.ts';
 import { identity, tempFolder } from '../../support/observe/probe-helpers.ts';
 import { cluster, listener, SECRET, TOKEN } from './init-cluster.ts';
@@ -101,7 +102,10 @@ test('sends nothing to an endpoint whose certificate is unconfirmed or does not 
   ] as const)
     await assert.rejects(run(dir, flags, asker), (error) => {
       assert.ok(error instanceof FailedError && refused.test(error.message), String(error));
-      assert.ok(error.hint?.includes(server.pin) === true && error.hint.includes('pvenode cert info'));
+      assert.ok(
+        textOf(error.hint)?.includes(server.pin) === true &&
+          textOf(error.hint ?? '').includes('pvenode cert info'),
+      );
       return true;
     });
   assert.equal(server.bytes(), 0);

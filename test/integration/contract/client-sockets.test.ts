@@ -11,6 +11,7 @@ import { inspect } from 'node:util';
 import type { PveApi } from '../../../lib/pve/api.ts';
 import { RequestError } from '../../../lib/pve/http/failure.ts';
 import { endpointDispatcher } from '../../../lib/system/dispatcher.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { PveError } from '../../../lib/util/errors.ts';
 import {
   client,
@@ -66,7 +67,7 @@ async function rejected(promise: Promise<unknown>): Promise<RequestError> {
   assert(error instanceof RequestError, `no RequestError: ${String(error)}`);
   // No secret appears in an error, not even in its cause.
   for (const text of [inspect(error, { depth: 8, showHidden: true }), error.hint ?? '', error.raw])
-    assert(!text.includes(SECRET), text);
+    assert(!textOf(text).includes(SECRET), textOf(text));
   assert(!/\n/.test(error.message), 'the message has more than one line');
   return error;
 }

@@ -13,7 +13,7 @@ const next = z.string().optional().describe('The next step for an operator.');
 const remedies = z
   .array(z.unknown())
   .optional()
-  .describe('The steps in `next` that cut power or remove a safeguard.');
+  .describe('The steps in `next` that do harm if they are wrong, as in a notification’s `items`.');
 const HEALTH = ['healthy', 'unhealthy', 'stopped-by-hand', 'inconclusive'] as const;
 
 /** The ISO form that accompanies a time has no row in the page. */

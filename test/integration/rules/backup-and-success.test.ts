@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { beginOperation, executeOperation } from '../../../lib/act/failover/execute.ts';
 import { LabUnreachable } from '../../../lib/lab/types.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { archivedOf, backupOf, lineOf, MINUTE, NOW } from '../../support/decide/parts.ts';
 import { dueWorld, world, type World } from '../../support/decide/world.ts';
 import { refusal } from '../act/cluster.ts';
@@ -85,7 +86,7 @@ test('rule 7, the right backup: the data loss is stated, with one command to acc
   const w = dueWorld().but((x) => (x.observation.backups = [backupOf({ minutes: 1500 })]));
   const gate = w.decides().gates.find((g) => g.gate === 'backup');
   assert.match(gate?.evidence ?? '', /1 d 1 h old/);
-  assert.match(gate?.flip ?? '', /`proxwarden failover dns --backup \S+ --accept-data-loss 25h`/);
+  assert.match(textOf(gate?.flip ?? ''), /`proxwarden failover dns --backup \S+ --accept-data-loss 25h`/);
 });
 
 test('rule 8, success means passing checks: a copy that runs but does not respond is a failure', async (t) => {

@@ -2,10 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Item } from '../../../lib/model/items.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../lib/util/units.ts';
 import { judge, type RULES } from '../../faults/random/told/rules.ts';
-import type { Deed, Step, Told, Trace } from '../../faults/random/told/trace.ts';
+import { type Deed, type Item, type Step, type Told, type Trace } from '../../faults/random/told/trace.ts';
 
 /** `phases`: for how many minutes which troubles last. */
 function trace(phases: [number, ...string[]][], told: Told[], deeds: Deed[] = []): Trace {

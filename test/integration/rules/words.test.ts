@@ -14,6 +14,7 @@ import { createAgentFence } from '../../../lib/fence/agent.ts';
 import type { Decision } from '../../../lib/model/decision.ts';
 import { explainDecision } from '../../../lib/tell/progress/format.ts';
 import { createReporter } from '../../../lib/tell/progress/reporter.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { EXIT, FailedError } from '../../../lib/util/errors.ts';
 import { registerSecret } from '../../../lib/util/redact.ts';
 import { password } from '../../secrets.ts';
@@ -67,7 +68,7 @@ for (const [what, w] of explained)
     assert.ok(decision.gates.length > 0, 'it names its gates');
     for (const gate of decision.gates) {
       assert.notEqual(gate.evidence, '', `${gate.gate} names its evidence`);
-      if (!gate.ok) assert.ok((gate.flip ?? '').length > 5, `${gate.gate} names the smallest change`);
+      if (!gate.ok) assert.ok(textOf(gate.flip ?? '').length > 5, `${gate.gate} names the smallest change`);
     }
     assert.equal(
       decision.kind === 'blocked',
@@ -76,7 +77,7 @@ for (const [what, w] of explained)
     const text = explainDecision(decision).join('\n');
     for (const { evidence, flip } of decision.gates) {
       assert.ok(text.includes(evidence));
-      assert.ok(flip === null || text.includes(flip));
+      assert.ok(flip === null || text.includes(textOf(flip)));
     }
     for (const rejected of decision.rejected) assert.ok(text.includes(rejected.why) && rejected.why !== '');
   });

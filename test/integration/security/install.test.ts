@@ -27,6 +27,7 @@ import {
   serviceFiles,
   type ServiceConfig,
 } from '../../../lib/features/setup/install/service-files.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { InputError } from '../../../lib/util/errors.ts';
 import { inProcess } from '../../support/e2e/in-process.ts';
 import { told, until } from '../../support/e2e/stage.ts';
@@ -238,7 +239,7 @@ test('a file that the user cannot read is refused with a hint', async (t) => {
   const { dir } = script(t, 'runuser', 'echo /root/proxwarden/dist/proxwarden.js');
   await assert.rejects(
     assertReadAccess({ env: { PATH: dir } }, JOB),
-    (error) => error instanceof InputError && /--user root/.test(error.hint ?? ''),
+    (error) => error instanceof InputError && /--user root/.test(textOf(error.hint ?? '')),
   );
 });
 

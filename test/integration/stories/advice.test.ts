@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { textOf } from '../../../lib/util/advice.ts';
 import { advisedIn, atShell, type Operator } from '../../faults/random/shell/operator.ts';
 
 const RUNS_FOR_WEB = ['wait 1m', 'run check-and-failover web', 'wait 1m', 'run check-and-failover web'];
@@ -13,7 +14,7 @@ async function play(operator: Operator, ...steps: readonly string[]): Promise<vo
 }
 
 function problemOf({ stage }: Operator): string | null | undefined {
-  return stage.state().containers['web']?.coverage?.problem;
+  return textOf(stage.state().containers['web']?.coverage?.problem);
 }
 
 function jobCommands(operator: Operator): string[] {

@@ -1,6 +1,7 @@
 /** A node fails in the middle of a move, and returns with its original intact. Nothing advises giving up data. */
 
 import assert from 'node:assert/strict';
+import { textOf } from '../../../lib/util/advice.ts';
 import { MINUTE_MS } from '../../../lib/util/units.ts';
 import { story, type Play } from '../../compare/directed.ts';
 
@@ -44,7 +45,7 @@ story('a backup that a power cut has ended is no reason to accept a data loss', 
 story('the advice of failed backups is withdrawn during the restore by the peer', LARGE, async (play) => {
   const hasLossyAlert = (): boolean =>
     Object.values(play.stage.machines.state('pve1').needs).some(
-      ({ dormant, next = '' }) => dormant !== true && next.includes('--accept-data-loss'),
+      ({ dormant, next = '' }) => dormant !== true && textOf(next).includes('--accept-data-loss'),
     );
   play.trouble('backup', 200);
   play.breakService('pve1');

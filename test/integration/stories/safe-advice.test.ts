@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import * as z from 'zod';
 import { settingsRepair } from '../../../lib/decide/placement/dropped-settings.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { AUTOMATIC, KINDS, playHome, type Home, type StoryStep } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 
@@ -143,7 +144,7 @@ test('the command that restores raw lines writes them outside a snapshot’s sec
     { key: 'lxc.cgroup2.devices.allow', value: 'c 188:* rwm' },
     { key: 'lxc.mount.entry', value: String.raw`/srv/it's\040here srv none bind` },
   ];
-  const [, command = ''] = settingsRepair(dropped, { node: 'pve1', vmid: 101 }).split('`');
+  const [, command = ''] = textOf(settingsRepair(dropped, { node: 'pve1', vmid: 101 })).split('`');
   execFileSync('sh', ['-c', command.replace('/etc/pve/nodes/pve1/lxc', dir)]);
   assert.equal(
     readFileSync(file, 'utf8'),

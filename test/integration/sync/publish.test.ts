@@ -13,6 +13,7 @@ import { syncNotices } from '../../../lib/features/sync/tell/notices.ts';
 import { loadInventory } from '../../../lib/inventory/load.ts';
 import { readSyncRecord } from '../../../lib/inventory/read/clone.ts';
 import { ALL_NODES_DIRS } from '../../../lib/system/shared-files.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { ProxwardenError } from '../../../lib/util/errors.ts';
 import { follow, git, guest, repository, write } from './repository.ts';
@@ -114,7 +115,7 @@ test('only an operator accepts a forge that has lost a commit, and does so on on
   const refusal = await sync(first).catch((error: unknown) => error);
   assert.ok(refusal instanceof ProxwardenError);
   assert.equal(vmids(), 'db=102 web=101');
-  follow(refusal.hint ?? '');
+  follow(textOf(refusal.hint ?? ''));
   for (const clone of [first, second, wasDown]) await sync(clone);
   assert.equal(vmids(), 'web=101');
 });

@@ -15,6 +15,7 @@ import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
 import type { ProtectedGuest, Inventory, Limits } from '../../../lib/model/inventory/inventory.ts';
 import { emptyGuestState, emptyState } from '../../../lib/model/state/empty-state.ts';
 import type { GuestState, State } from '../../../lib/model/state/state.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import type { Draft } from '../../draft.ts';
 import { HTTP_FENCE, nodeOf, storagesOf } from './node-parts.ts';
 import {
@@ -293,9 +294,9 @@ export class World {
     );
     // Checks rule 9 in every test.
     for (const { evidence, flip, gate, ok } of decisions.flatMap(({ gates }) => gates))
-      if (!ok && (evidence === '' || (flip ?? '').length <= 5))
+      if (!ok && (evidence === '' || textOf(flip ?? '').length <= 5))
         throw new Error(
-          `the gate ${gate} refuses (${evidence}), and does not say what would lift it: ${flip}`,
+          `the gate ${gate} refuses (${evidence}), and does not say what would lift it: ${textOf(flip)}`,
         );
     return decisions;
   }

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { guestPath } from '../../../lib/pve/calls.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import type { Stage } from './stage.ts';
 
 type Step = (text: string) => Promise<void>;
@@ -41,9 +42,12 @@ function advisedCommands(stage: Stage, name: string): string[] {
   const need = stage.state().needs[`container ${name}`];
   assert.ok(need?.toldAt != null, `12: ${name} is down, but no alert reports it`);
   const commands = [need.next ?? '', need.text]
-    .map((text) => [...text.matchAll(/`((?:proxwarden|pct|qm|ha-manager) [^`]+)`/g)])
+    .map((text) => [...textOf(text).matchAll(/`((?:proxwarden|pct|qm|ha-manager) [^`]+)`/g)])
     .find((found) => found.length > 0);
-  assert.ok(commands, `12: the alert about ${name} names no command: ${need.text} → ${need.next ?? ''}`);
+  assert.ok(
+    commands,
+    `12: the alert about ${name} names no command: ${need.text} → ${textOf(need.next ?? '')}`,
+  );
   return [...new Set(commands.flatMap(([, line = '']) => line.split(' && ')))];
 }
 

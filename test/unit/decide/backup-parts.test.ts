@@ -8,6 +8,7 @@ import { identifyBackup } from '../../../lib/decide/backups/identity.ts';
 import { formatBackupNotes, parseBackupNotes, type BackupNotes } from '../../../lib/decide/backups/notes.ts';
 import { backupMode, type BackupModeInput } from '../../../lib/decide/backups/vzdump-mode.ts';
 import { isPbsSnapshot } from '../../../lib/model/cluster/volid.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import {
   archivedOf,
   at,
@@ -174,7 +175,7 @@ test('a running source is not stopped for a backup that does not fit', () => {
   assert.equal(room(free(11)).flip, 'free 1 GiB on nas');
   const older = backupOf({ volid: 'nas:backup/old', at: 1, size: 10 * GIB });
   assert.equal(
-    room(free(11), [older, backupOf({ size: 10 * GIB })]).flip,
+    textOf(room(free(11), [older, backupOf({ size: 10 * GIB })]).flip),
     'free 1 GiB on nas; to delete 10 GiB of older archives, run `pvesm free nas:backup/old` on pve1',
   );
 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Decision } from '../../../lib/model/decision.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import {
   archivedOf,
   at,
@@ -106,7 +107,7 @@ test('the proof unreachable is not enough unless the inventory accepts it', () =
 });
 test('never advises waiting for a proof that would not be enough', () => {
   const lately = notFenced().but((w) => void (w.state.silent['home/pve1'] = { since: NOW - 5000, at: NOW }));
-  const way = (w: World): string => w.decides().gates.find((g) => g.gate === 'proof')?.flip ?? '';
+  const way = (w: World): string => textOf(w.decides().gates.find((g) => g.gate === 'proof')?.flip ?? '');
   assert.match(
     way(lately),
     /^check the network cable of pve1; if it is connected, make sure that pve1 is powered off, then run `proxwarden failover --node pve1`$/,
@@ -204,7 +205,7 @@ test('blocks on a backup older than the RPO, and names the command that accepts 
   const decision = w.decides();
   blockedBy(decision, 'backup', /1 d 1 h old, but backup.maxAge is 1 d/);
   assert.match(
-    decision.gates.find((g) => g.gate === 'backup')?.flip ?? '',
+    textOf(decision.gates.find((g) => g.gate === 'backup')?.flip ?? ''),
     /failover dns --backup nas:backup\/ct101-1500min --accept-data-loss 25h/,
   );
   const backup = { volid: 'nas:backup/ct101-1500min', acceptAgeMs: 25 * HOUR };
@@ -232,7 +233,7 @@ test('a backup does not age while the node is down, because only lost data count
   // The loss to accept stays the same, however late an operator reads this.
   for (const hours of [2, 9])
     assert.match(
-      aged((30 + hours) * 60 - 5, hours).gates.find((g) => g.gate === 'backup')?.flip ?? '',
+      textOf(aged((30 + hours) * 60 - 5, hours).gates.find((g) => g.gate === 'backup')?.flip ?? ''),
       /--accept-data-loss 30h/,
     );
   // There was no poll for five hours, so the guest may have recovered and written data.
@@ -326,7 +327,7 @@ test('with automatic failover off, a failover that would be refused anyway names
       .entry('dns', { failover: { auto: false } })
       .but(change)
       .decides();
-    return `${why} → ${gates.find(({ ok }) => !ok)?.flip}`;
+    return `${why} → ${textOf(gates.find(({ ok }) => !ok)?.flip)}`;
   };
   const backup = backupOf();
   const archived = backup.archived ?? assert.fail();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { textOf } from '../../../lib/util/advice.ts';
 import { HOUR, lineOf, MINUTE, NOW } from '../../support/decide/parts.ts';
 import { dueWorld, failedGates, world, type World } from '../../support/decide/world.ts';
 
@@ -156,7 +157,7 @@ test('does not advise restoring quorum if every endpoint denies access', () => {
         Object.assign(endpoint, { ok: false, error: 'no', failure, quorate: false });
     });
     const { gates } = w.decides('dns', { mode: 'by-hand' });
-    return gates.find((g) => g.gate === 'quorum')?.flip ?? '';
+    return textOf(gates.find((g) => g.gate === 'quorum')?.flip ?? '');
   };
   assert.match(
     shut('tls', 3),
@@ -349,7 +350,7 @@ test('the step that keeps a used, unfinished copy first shuts down the running o
     .changeDetail('pve1', 101, { status: 'running' })
     .decides('dns');
   assert.match(
-    gates.find(({ gate }) => gate === 'pending')?.flip ?? '',
+    textOf(gates.find(({ gate }) => gate === 'pending')?.flip ?? ''),
     /`pct shutdown 101` on pve1, then `proxwarden adopt dns /,
   );
 });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isGuardInPlace, isGuardTestedOn, guardObstacle } from '../../../lib/decide/copies/ha-guard.ts';
 import { decideRetirement } from '../../../lib/decide/proof/autostart-block.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { copyOf, MINUTE, NOW } from '../../support/decide/parts.ts';
 import { world, type World } from '../../support/decide/world.ts';
 
@@ -85,7 +86,7 @@ for (const [what, why, w] of obstacles) {
   test(`no autostart block: ${what}`, () => check(w, REFUSED, why));
   test(`suggests accepting the risk only if no step avoids it: ${what}`, () => {
     const { flip } = decideRetirement(w.guests['dns'] ?? assert.fail(), copyOf(), w.view, false, w).gate;
-    assert.equal(flip?.includes('returnRisk'), guardObstacle(w.view, copyOf())?.fix === null);
+    assert.equal(textOf(flip)?.includes('returnRisk'), guardObstacle(w.view, copyOf())?.fix === null);
   });
   test(`accepted in the inventory: ${what}`, () =>
     check(w.entry('dns', { failover: { returnRisk: 'accepted' } }), ACCEPTED, why));

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { mayFailOverUnattended } from '../../../lib/features/doctor/decide/unattended.ts';
 import { trialReport, type Trial } from '../../../lib/features/doctor/tell/trial-week.ts';
 import type { FenceConfig } from '../../../lib/model/inventory/fence.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { HTTP_FENCE } from '../../support/decide/node-parts.ts';
 import { containerOf, MINUTE, NOW } from '../../support/decide/parts.ts';
 import { World } from '../../support/decide/world.ts';
@@ -67,7 +68,7 @@ test('mentions the outages that this node has not logged, and advises nothing af
 test('advises automatic failover only where it can work', () => {
   assert.doesNotMatch(trialText(QUIET), /`/);
   assert.match(
-    trialReport({ ...QUIET, unattended: new Set(['home']) }).next ?? '',
+    textOf(trialReport({ ...QUIET, unattended: new Set(['home']) }).next ?? ''),
     /`proxwarden init --auto`/,
   );
   const two = { standalone: false, nodes: ['pve1', 'pve2'] };

@@ -3,6 +3,7 @@ import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { readSecret, readToken } from '../../../lib/inventory/secrets.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { InputError } from '../../../lib/util/errors.ts';
 import { redact } from '../../../lib/util/redact.ts';
 import { folder } from '../../support/inventory/folder.ts';
@@ -14,7 +15,7 @@ function refusal(read: () => string): string {
   } catch (error) {
     assert.ok(error instanceof InputError, String(error));
     assert.equal(error.exitCode, 2);
-    return `${error.message} | ${error.hint ?? ''}`;
+    return `${error.message} | ${textOf(error.hint ?? '')}`;
   }
   throw new Error('the secret was accepted');
 }

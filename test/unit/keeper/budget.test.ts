@@ -9,6 +9,7 @@ import {
 import { bestBudget, budget, type BudgetGuest, type BudgetNode } from '../../../lib/decide/backups/budget.ts';
 import { nightAround, nightlyStep } from '../../../lib/decide/backups/nightly.ts';
 import type { NightlyRecord } from '../../../lib/model/state/nightly.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { backupOf, containerOf, GIB, HOUR, NOW } from '../../support/decide/parts.ts';
 
 function node(name: string, free: number, patch: Partial<BudgetNode> = {}): BudgetNode {
@@ -111,10 +112,13 @@ test('the advice names the amount, and only archives that a sound newer one repl
     archive(5, { vmid: 999 }),
   ];
   assert.match(
-    freeingAdvice('pve1', GIB / 2, spareArchives(all)),
+    textOf(freeingAdvice('pve1', GIB / 2, spareArchives(all))),
     /^free 512 MiB on pve1; .*`pvesm free own:backup\/4h` there$/,
   );
-  assert.match(freeingAdvice('pve1', 9 * GIB, spareArchives(all)), /`pvesm free \S+4h; pvesm free \S+2h`/);
+  assert.match(
+    textOf(freeingAdvice('pve1', 9 * GIB, spareArchives(all))),
+    /`pvesm free \S+4h; pvesm free \S+2h`/,
+  );
   for (const newest of [{ size: 1 }, { damaged: 'truncated' }])
     assert.deepEqual(spareArchives([archive(1, newest), archive(2)]), []);
 });

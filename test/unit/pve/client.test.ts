@@ -4,6 +4,7 @@ import { Dispatcher } from 'undici';
 import { createPveClient } from '../../../lib/pve/client.ts';
 import { isAlreadyExists } from '../../../lib/pve/http/failure.ts';
 import { identityOf } from '../../../lib/pve/http/login.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { InputError, PveError, type Outcome } from '../../../lib/util/errors.ts';
 import {
@@ -460,7 +461,7 @@ test('an untrusted certificate between two nodes counts as not sent, and the hin
   const error = await failure(client([endpoint]).start('pve2', 101));
   assert.equal(error.outcome, 'not-sent');
   assert.match(error.message, /does not trust the certificate of node pve2 \(596 tls_/);
-  assert.match(error.hint ?? '', /pvecm updatecerts --force/);
+  assert.match(textOf(error.hint ?? ''), /pvecm updatecerts --force/);
 });
 
 test('the error for a 400 names the invalid parameters', async (t) => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { explainResponse } from '../../../lib/pve/http/messages.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 
 /** The errors, from recording 23 and Proxmox's source, for a token without the privileges for test restores. */
 function said(raw: string): string {
@@ -13,7 +14,7 @@ function said(raw: string): string {
     raw,
     node: 'pve2',
   });
-  return `${message} ${hint ?? ''}`;
+  return `${message} ${textOf(hint ?? '')}`;
 }
 
 test('only a token that lacks the privileges for test restores gets the command that grants them', () => {

@@ -5,12 +5,15 @@ import { test } from 'node:test';
 import { CONDITION_KINDS } from '../../../lib/model/conditions.ts';
 import type { Event } from '../../../lib/model/events.ts';
 import { INTERNAL } from '../../../lib/model/internal.ts';
+import { proxwarden } from '../../../lib/model/steps/actions.ts';
+import { onNode, toRun } from '../../../lib/model/steps/steps.ts';
 import { noticeOf } from '../../../lib/tell/notify/events/event-notices.ts';
 import { KINDS, titleOf } from '../../../lib/tell/notify/facts/catalogue.ts';
 import { withHost } from '../../../lib/tell/notify/facts/message.ts';
 import { Notice, type Alert } from '../../../lib/tell/notify/facts/notices.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/ledger/reconcile-alerts.ts';
 import { composeMessage, type OpenAlert } from '../../../lib/tell/notify/wording/compose.ts';
+import { joinAdvice, type Step } from '../../../lib/util/advice.ts';
 import { HOUR_MS } from '../../../lib/util/units.ts';
 
 const NOW = Date.UTC(2026, 10, 22, 12);
@@ -78,7 +81,7 @@ test('an outage and its obstacle form one event, which begins with what to do', 
       container,
       about: { kind: 'down' },
       text: 'automatic failover is off',
-      next: `run \`proxwarden failover ${container}\``,
+      next: toRun(proxwarden('failover', container)),
     });
   assert.deepEqual(linesOf([down('web'), down('db'), blocked('web'), blocked('db')]), [
     'web and db are down',
@@ -175,20 +178,29 @@ test('a notice of another release is shown with its stored title', () => {
 });
 
 test('on all nodes, a command is not sent to the node that is to be powered off', () => {
-  const command = 'proxwarden failover --node pve1';
-  const alert = { key: 'container web', container: 'web', text: '', next: `run \`${command}\`` } as const;
-  const lastLine = (more: Partial<Alert>, runsOnAllNodes: boolean): string | undefined =>
-    withHost(composeMessage([ofAlert({ ...alert, ...more })], NOW), 'pve3', runsOnAllNodes).text.split(
-      '\n',
-    )[1];
-  const remedies = [{ kind: 'fail-over', subject: 'home/pve1', command } as const];
-  assert.equal(lastLine({ remedies }, true), 'Run proxwarden on a node other than pve1.');
-  const off = (node: string) => ({ kind: 'power-off', subject: `home/${node}` }) as const;
+  const lastLine = (steps: Step[], runsOnAllNodes: boolean): string | undefined => {
+    const alert = {
+      key: 'container web',
+      container: 'web',
+      text: '',
+      next: joinAdvice(steps, ', '),
+    } as const;
+    return withHost(composeMessage([ofAlert(alert)], NOW), 'pve3', runsOnAllNodes).text.split('\n')[1];
+  };
+  const move = { ...proxwarden('failover', [], { node: 'pve1' }), subject: 'home/pve1' };
+  const off = (node: string): Step => ({
+    harm: 'power-off',
+    byHand: `unplug ${node}`,
+    subject: `home/${node}`,
+  });
+  const ack = proxwarden('ack', 'web');
+  assert.equal(lastLine([move], true), 'Run proxwarden on a node other than pve1.');
   assert.equal(
-    lastLine({ remedies: [...remedies, off('pve1'), off('pve2')] }, true),
+    lastLine([move, off('pve1'), off('pve2')], true),
     'Run proxwarden on a node other than pve1 and pve2.',
   );
-  assert.equal(lastLine({ remedies: [off('pve2'), off('pve3')] }, true), undefined);
-  assert.equal(lastLine({ next: 'run `proxwarden ack web`' }, true), undefined);
-  assert.equal(lastLine({ next: 'run `proxwarden ack web`' }, false), 'Run proxwarden on pve3.');
+  assert.equal(lastLine([off('pve2'), off('pve3'), ack], true), undefined);
+  assert.equal(lastLine([ack], true), undefined);
+  assert.equal(lastLine([ack], false), 'Run proxwarden on pve3.');
+  assert.equal(lastLine([onNode('pve2', ack)], false), undefined);
 });

@@ -83,11 +83,12 @@ for (const [error, step] of [
     assert.equal(lines.join().split(error.message).length, 2);
   });
 
-test('advice that is only part of the text moves to the first line', () => {
-  const text = 'its config is locked; run `pct unlock 101` on pve1';
-  assert.deepEqual(linesOf(ofAlerts({ key: 'container web', container: 'web', text })), [
+test('a command in the text of an alert does not become its step', () => {
+  const text = 'its hook has failed: run `pct destroy 903` on pve1';
+  assert.deepEqual(linesOf(ofAlerts({ key: 'container web', container: 'web', text })).slice(0, 3), [
     'web requires action',
-    '→ Its config is locked; run `pct unlock 101` on pve1.',
+    '→ Run `proxwarden status` for the next step.',
+    `Details: ${text}`,
   ]);
 });
 
@@ -165,11 +166,6 @@ test('a warning waits briefly for others, if the service is about to send it', (
     [warning, { ...present, state: { ...state, lastRunAt: NOW - DAY_MS } }],
   ] as const)
     assert.ok(!isEventOpen(notice, progress));
-});
-
-test('of a long error, only the advice moves to the first line', () => {
-  const text = `${'it has failed; '.repeat(20)}run \`proxwarden check web\`; then wait`;
-  assert.equal(linesOf([ended({ status: 'error', text })])[1], '→ Run `proxwarden check web`; then wait.');
 });
 
 test('a new warning leads a message with the end of an alarm', () => {

@@ -5,23 +5,29 @@ import { test } from 'node:test';
 import { Operation } from '../../../lib/model/operation.ts';
 import { idOf, type OwnerStep } from '../../../lib/model/owner-step.ts';
 import { emptyGuestState, emptyState } from '../../../lib/model/state/empty-state.ts';
+import { proxwarden } from '../../../lib/model/steps/actions.ts';
+import { guestStep, onNode, toRun } from '../../../lib/model/steps/steps.ts';
 import type { Kind } from '../../../lib/tell/notify/facts/catalogue.ts';
 import { stepOf } from '../../../lib/tell/notify/facts/items.ts';
 import { createNotice, type Notice } from '../../../lib/tell/notify/facts/notices.ts';
 import { applyNotice, type Incidents } from '../../../lib/tell/notify/incidents/incident.ts';
 import { reasonToSend } from '../../../lib/tell/notify/incidents/reason.ts';
 import type { Standing } from '../../../lib/tell/notify/incidents/standing.ts';
+import { advice, type Advice, type Step } from '../../../lib/util/advice.ts';
 import { MINUTE_MS } from '../../../lib/util/units.ts';
 import { draftOperation, elsewhere } from '../../support/state/fixtures.ts';
 
 const NOW = Date.UTC(2026, 10, 22, 12);
 const ago = (minutes: number): number => NOW - minutes * MINUTE_MS;
 
-const UNLOCK = stepOf({ next: 'run `pct unlock 101` on pve1' }, 'lock');
-const MOVE = stepOf({ next: 'run `proxwarden failover web`' }, 'auto');
-const START = stepOf({ next: 'run `pct start 101` on pve1, or `proxwarden failover web`' }, 'auto');
-const MOUNT = stepOf({ next: 'make the backup storage available again' }, 'backup');
-const NODE = stepOf({ next: 'run `proxwarden failover --node pve1`' }, '', { failedNode: 'home/pve1' });
+const UNLOCK = stepOf(toRun(onNode('pve1', guestStep({ vmid: 101 }, 'unlock'))), 'lock');
+const MOVE = stepOf(toRun(proxwarden('failover', 'web')), 'auto');
+const START = stepOf(
+  advice`run ${onNode('pve1', guestStep({ vmid: 101 }, 'start'))}, or ${proxwarden('failover', 'web')}`,
+  'auto',
+);
+const MOUNT = stepOf('make the backup storage available again', 'backup');
+const NODE = stepOf(toRun(proxwarden('failover', [], { node: 'pve1' })), '', { failedNode: 'home/pve1' });
 
 const notice = (kind: Kind, minutes: number, more: Partial<Notice> = {}): Notice => ({
   ...createNotice(ago(minutes), 'needs-person', 'urgent', 'web', { kind }, ''),
@@ -183,14 +189,21 @@ for (const [title, last, standing, expected, incident = {}, hasNodeReturned = fa
   });
 
 test('the identity of a step includes its nodes, but not its words or figures', () => {
-  const id = (next: string, subjects: string[] = []) => idOf(stepOf({ next }, 'target', { subjects }));
+  const id = (next: Advice | Step, subjects: string[] = []) =>
+    idOf(stepOf(advice`${next}`, 'target', { subjects }));
   assert.equal(id('free 3 GiB', ['home/pve2']), id('delete 4 GiB', ['home/pve2']));
   assert.notEqual(id('free 3 GiB', ['home/pve2']), id('free 3 GiB', ['home/pve3']));
-  assert.notEqual(id('run `pct unlock 101` on pve1'), id('run `pct unlock 101` on pve2'));
-  assert.notEqual(id('`proxwarden failover --node pve1`'), id('`proxwarden failover --node pve2`'));
+  assert.notEqual(
+    id(onNode('pve1', guestStep({ vmid: 101 }, 'unlock'))),
+    id(onNode('pve2', guestStep({ vmid: 101 }, 'unlock'))),
+  );
+  assert.notEqual(
+    id(proxwarden('failover', [], { node: 'pve1' })),
+    id(proxwarden('failover', [], { node: 'pve2' })),
+  );
   assert.equal(
-    id('`proxwarden failover web --accept-data-loss 5h`'),
-    id('`proxwarden failover web --accept-data-loss 6h`'),
+    id(proxwarden('failover', 'web', { 'accept-data-loss': '5h' })),
+    id(proxwarden('failover', 'web', { 'accept-data-loss': '6h' })),
   );
 });
 

@@ -6,10 +6,12 @@
 import { whyUnstartedIsKept } from '../../../decide/leftovers/unique-data.ts';
 import { guestLabel, isTask } from '../../../model/cluster/guest-kind.ts';
 import type { TaskRecord } from '../../../model/operation.ts';
+import { forNode, shellStep } from '../../../model/steps/steps.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { isInconclusiveRead } from '../../../pve/http/failure.ts';
 import { type TaskListEntry, isSuccessStatus, tasksSinceRestore } from '../../../pve/replies/guest.ts';
 import { isExtractionCutShort } from '../../../pve/replies/task-log.ts';
+import { advice } from '../../../util/advice.ts';
 import { BlockedError, FailedError, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
 import { setConfig } from '../../operation/read-back.ts';
 import type { OperationContext } from '../../operation/steps.ts';
@@ -49,7 +51,7 @@ export async function mustRestoreAgain(
   const what = `the restore of ${guestLabel({ vmid })} on ${node} ended with OK, but its tar was killed and files are missing`;
   if (upids.length >= RESTORES_MAX)
     throw new FailedError(`${what}, ${upids.length} times in a row`, {
-      hint: `on ${node}, run \`journalctl -k -g 'Killed process'\` to see whether it is out of memory`,
+      hint: advice`on ${node}, run ${forNode(node, shellStep(`journalctl -k -g 'Killed process'`, 'none'))} to see whether it is out of memory`,
     });
   reporter.report({ kind: 'note', level: 'warn', container: op.container, text: `${what}; restoring again` });
   return true;

@@ -7,10 +7,12 @@ import { storageOf } from '../../../model/cluster/volid.ts';
 import type { Copy } from '../../../model/decision.ts';
 import type { StepRecord } from '../../../model/operation.ts';
 import type { StepNote } from '../../../model/step-note.ts';
+import { chained, freeStep, onNode, shellStep } from '../../../model/steps/steps.ts';
 import { readOldDisks } from '../../../observe/cluster/old-disks.ts';
 import { shellOutput } from '../../../observe/nodes/shell-reads.ts';
+import { advice, type Advice } from '../../../util/advice.ts';
 import { orUnknown, rethrowUnlessRequestFailed } from '../../../util/errors.ts';
-import { listed, shellWord } from '../../../util/text.ts';
+import { listed } from '../../../util/text.ts';
 import { reportLeftover, type Reporting } from '../../operation/leftover-notes.ts';
 import { observeGuestFresh } from '../../operation/observe-fresh.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
@@ -100,9 +102,9 @@ export async function reportStrandedDisks(
   );
 }
 
-export function freeDisksAdvice(node: string, volids: readonly string[]): string {
-  const free = volids.map((volid) => `pvesm free ${shellWord(volid)}`).join(' && ');
-  return `if you need none of their data, run \`${free}\` on ${node}`;
+export function freeDisksAdvice(node: string, volids: readonly string[]): Advice {
+  const free = chained(volids.map(freeStep));
+  return advice`if you need none of their data, run ${onNode(node, free)}`;
 }
 
 /** The state keeps the names, since a token may not be able to list these disks when they are in the way. */
@@ -133,11 +135,11 @@ export function reportPossibleDisks(context: Reporting, remains: Place, names: r
     context,
     node,
     `the interrupted restore may have left ${listed(names) || 'disks'} on ${node}`,
-    `${when}run \`pvesm list ${context.guest.failover.restoreStorage} --vmid ${vmid}\` there, and delete what you do not need with \`pvesm free VOLID\``,
+    advice`${when}run ${shellStep(`pvesm list ${context.guest.failover.restoreStorage} --vmid ${vmid}`, 'none')} there, and delete what you do not need with ${shellStep('pvesm free VOLID', 'lose-data')}`,
   );
 }
 
-function report(context: Reporting, node: string, problem: string, next: string): void {
+function report(context: Reporting, node: string, problem: string, next: Advice): void {
   reportLeftover(context, `leftover disks on ${node}`, problem, next);
 }
 

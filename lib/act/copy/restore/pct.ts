@@ -6,8 +6,11 @@
 
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { forNode, shellStep } from '../../../model/steps/steps.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import type { RestoreRequest } from '../../../pve/requests.ts';
+import { advice } from '../../../util/advice.ts';
 import { PveError } from '../../../util/errors.ts';
 import { foreignText } from '../../../util/text.ts';
 import { findRootTask } from '../../operation/root-task.ts';
@@ -84,7 +87,8 @@ export async function restoreByPct(
       kind: 'note',
       level: 'warn',
       container: context.op.container,
-      text: `systemd-run failed on ${node}, so the restore shares the service's limits of memory and tasks; to see why, run \`systemd-run --scope true\` there`,
+      text: `systemd-run failed on ${node}, so the restore shares the service's limits of memory and tasks`,
+      next: advice`to see why, run ${forNode(node, shellStep('systemd-run --scope true', 'none'))} there`,
     });
   const refused = result.kind === 'ended' && result.exitCode !== 0;
   const task = { node, vmid, type: 'vzrestore', before };
@@ -101,7 +105,7 @@ export async function restoreByPct(
     `pct restore of ${guestLabel(request)} on ${node} was started, but the node lists no task for it`,
     {
       outcome: 'unknown',
-      hint: `check the task list of ${node}, and run \`proxwarden doctor\``,
+      hint: advice`check the task list of ${node}, and run ${proxwarden('doctor')}`,
     },
   );
 }

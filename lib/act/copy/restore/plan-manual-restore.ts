@@ -19,8 +19,9 @@ import type { Observation } from '../../../model/cluster/observation.ts';
 import type { Copy } from '../../../model/decision.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { vmidOfEpoch } from '../../../model/inventory/vmid-pool.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { advice, type Step } from '../../../util/advice.ts';
 import { BlockedError, FailedError, InputError } from '../../../util/errors.ts';
-import { shellWord } from '../../../util/text.ts';
 import { HOUR_MS } from '../../../util/units.ts';
 import type { ActContext } from '../../operation/context.ts';
 import {
@@ -97,7 +98,7 @@ export async function planRestore(
     ...savedRootSettings(state.containers[name], detailOfCopy(observation, current)?.config),
     approval: options.approveSettings,
   };
-  const command = restoreCommand(name, chosen.volid, options);
+  const command = restoreStep(name, chosen.volid, options);
   const bars = [...(config === null ? [] : rootSettingIssues(guest, config, trust, command)), ...place.bars];
   if (to === null || bars.length > 0)
     throw new BlockedError(`cannot restore ${name}: ${bars.map((bar) => bar.what).join('; ')}`, {
@@ -127,9 +128,8 @@ export async function planRestore(
 }
 
 /** The command that repeats this restore. */
-function restoreCommand(name: string, volid: string, { start, vmid, to }: RestoreOptions): string {
-  const mode = start ? '--start' : `--vmid ${vmid}`;
-  return `proxwarden restore ${name} ${mode} --backup ${shellWord(volid)}${to === undefined ? '' : ` --to ${to}`}`;
+function restoreStep(name: string, volid: string, { start, vmid, to }: RestoreOptions): Step {
+  return proxwarden('restore', name, { start, vmid: start ? undefined : vmid, backup: volid, to });
 }
 
 /**
@@ -157,7 +157,7 @@ async function assertCouldStart(
       now,
       state: context.state.read(),
     },
-    options.backup === undefined ? '' : ` --backup ${shellWord(backup.volid)} --accept-data-loss ${hours}h`,
+    options.backup === undefined ? {} : { backup: backup.volid, 'accept-data-loss': `${hours}h` },
   );
   if (refusal !== null)
     throw new BlockedError(
@@ -181,12 +181,12 @@ function assertMayStart(
     throw new BlockedError(
       `${name}: ${guestLabel(current)} is running on ${current.node}, so a copy cannot be started`,
       {
-        hint: `to move it, run \`proxwarden failover ${name} --planned\``,
+        hint: advice`to move it, run ${proxwarden('failover', name, { planned: true })}`,
       },
     );
   if (mode !== 'protect')
     throw new BlockedError(`${name} has mode: ${mode}, so ProxWarden never starts it`, {
-      hint: `set mode: protect, or run \`proxwarden restore ${name} --vmid N\` to restore it without starting it`,
+      hint: advice`set mode: protect, or run ${proxwarden('restore', name, { vmid: 'N' })} to restore it without starting it`,
     });
 }
 

@@ -14,6 +14,7 @@ import type { StepRecord } from '../../../model/operation.ts';
 import type { PveApi } from '../../../pve/api.ts';
 import { isTagRefused, isUidOverrideUnknown } from '../../../pve/http/failure.ts';
 import type { RestoreRequest } from '../../../pve/requests.ts';
+import { joinAdvice } from '../../../util/advice.ts';
 import { BlockedError } from '../../../util/errors.ts';
 import { ROOT_USER } from '../../operation/root-task.ts';
 import { quorateApi, type OperationContext } from '../../operation/steps.ts';
@@ -46,7 +47,10 @@ export async function buildRestoreCall(
   );
   if (blockers.length > 0)
     throw new BlockedError(`${op.container}: ${blockers.map((issue) => issue.what).join('; ')}`, {
-      hint: blockers.flatMap(({ fix }) => (fix === null ? [] : [fix])).join('; '),
+      hint: joinAdvice(
+        blockers.flatMap(({ fix }) => (fix === null ? [] : [fix])),
+        '; ',
+      ),
     });
   const replaced = config.devices.flatMap((device) => {
     const value = replacementOf(device, guest.failover.acceptLoss);

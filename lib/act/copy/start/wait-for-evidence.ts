@@ -4,8 +4,15 @@
  */
 
 import type { StepRecord } from '../../../model/operation.ts';
-import { advice, hintOf } from '../../../model/remedy.ts';
-import { FailedError, messageOf, DeferredError, rethrowUnlessExpected } from '../../../util/errors.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { advice } from '../../../util/advice.ts';
+import {
+  DeferredError,
+  FailedError,
+  hintOf,
+  messageOf,
+  rethrowUnlessExpected,
+} from '../../../util/errors.ts';
 import { formatDuration, MINUTE_MS } from '../../../util/units.ts';
 import { waitingFor } from '../../../util/waits.ts';
 import { MissingEvidenceError } from '../../operation/read-watch.ts';
@@ -44,7 +51,7 @@ export async function retryUntilEvidence<T>(
         throw new DeferredError(
           `${messageOf(error)}; the start has been waiting for ${formatDuration(waited)}`,
           {
-            hint: advice`${advice`${hintOf(error)}; ` ?? ''}the copy is kept, and each run of \`proxwarden check-and-failover\` retries the start`,
+            hint: advice`${advice`${hintOf(error)}; ` ?? ''}the copy is kept, and each run of ${proxwarden('check-and-failover')} retries the start`,
             cause: error,
           },
         );

@@ -30,8 +30,9 @@ export async function announceSilentFailures(
       urgent: true,
       container: null,
       title: `No alert would reach you if ${node} failed`,
-      text: `${silentFailureText(loss)} ${next}. This message is not repeated.`,
-      [INTERNAL]: { next, isHarmless: true },
+      text: `${silentFailureText(loss)} This message is not repeated`,
+      next,
+      [INTERNAL]: { isHarmless: true },
     });
     await state.update((s) => void (s.told[key] = targets));
   }

@@ -9,8 +9,10 @@ import { detailOfCopy } from '../../../model/cluster/guest-lookup.ts';
 import type { ClusterView, GuestDetail } from '../../../model/cluster/observation.ts';
 import type { BackupView } from '../../../model/cluster/storage.ts';
 import type { Copy } from '../../../model/decision.ts';
+import { INTERNAL } from '../../../model/internal.ts';
 import { backupStoragesIn } from '../../../model/inventory/backup-storages.ts';
 import type { Cluster, Inventory, Target } from '../../../model/inventory/inventory.ts';
+import { commandOf, textOf, type Advice, type Step } from '../../../util/advice.ts';
 import { addTo } from '../../../util/lists.ts';
 import {
   FINDINGS,
@@ -114,10 +116,18 @@ export function finding(
   id: FindingId,
   subject: Subject,
   text: string,
-  fix: string | null = null,
-  commands: readonly string[] = [],
+  fix: Advice | null = null,
+  commands: readonly (string | Step)[] = [],
 ): DoctorFinding {
-  return { ...subject, id, level: FINDINGS[id][0], text, fix, commands };
+  return {
+    ...subject,
+    id,
+    level: FINDINGS[id][0],
+    text,
+    fix: textOf(fix),
+    commands: commands.map((each) => (typeof each === 'string' ? each : commandOf(each))),
+    [INTERNAL]: { fix, commands },
+  };
 }
 
 /** Guests without a current copy are omitted. */

@@ -2,6 +2,7 @@
 
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { State } from '../../../model/state/state.ts';
+import { onNode, shellStep, toRun } from '../../../model/steps/steps.ts';
 import { listed } from '../../../util/text.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { earlyWarnings, withFix, type EarlyWarning } from './early-warnings.ts';
@@ -85,7 +86,7 @@ export function withUnverified(
       : {
           key: `${UNVERIFIED} ${node}`,
           title: `no response from the API of ${node}`,
-          ...withFix(title, `run \`systemctl restart pveproxy pvedaemon\` on ${node}`),
+          ...withFix(title, toRun(onNode(node, shellStep('systemctl restart pveproxy pvedaemon', 'none')))),
         };
   return [...present, ...unknown, { ...warning, guests }];
 }

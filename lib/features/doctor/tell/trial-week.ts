@@ -4,6 +4,8 @@ import { failoverCost, outageText } from '../../../decide/times/cost.ts';
 import type { ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { EventRecord, Operation } from '../../../model/operation.ts';
 import type { State } from '../../../model/state/state.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { advice, type Advice } from '../../../util/advice.ts';
 import { counted, listed } from '../../../util/text.ts';
 import { formatSpan, formatStamp } from '../../../util/units.ts';
 
@@ -25,7 +27,7 @@ export interface Trial {
 }
 
 /** The message. Its step is the command that enables automatic failover, where that can work. */
-export function trialReport(trial: Trial): { readonly text: string; readonly next: string | undefined } {
+export function trialReport(trial: Trial): { readonly text: string; readonly next: Advice | undefined } {
   const outages = outagesOf(trial);
   // The report may be late, and the trial begins again when the state is lost.
   const period = `since ${formatStamp(trial.since).slice(0, -3)}`;
@@ -35,7 +37,10 @@ export function trialReport(trial: Trial): { readonly text: string; readonly nex
       : `${counted(outages.length, 'outage')} ${period}: ${listed(outages, Infinity)}.`;
   const next = trial.alarms.some(({ container }) => container === null) ? undefined : adviceOf(trial);
   return {
-    text: `${summary} ${next ?? 'If a node fails, ProxWarden alerts you, and you confirm the failover.'}`,
+    text:
+      next === undefined
+        ? `${summary} If a node fails, ProxWarden alerts you, and you confirm the failover.`
+        : summary,
     next,
   };
 }
@@ -79,13 +84,13 @@ function outagesOf({ events, journals, alarms, guests, ifNodeDies, since }: Tria
   return [...known.map(({ text }) => text), ...unlogged];
 }
 
-function adviceOf({ guests, tested, unattended }: Trial): string | undefined {
+function adviceOf({ guests, tested, unattended }: Trial): Advice | undefined {
   const candidates = guests.filter(({ cluster }) => unattended.has(cluster));
   if (candidates.length === 0) return undefined;
   const ready = candidates.filter(({ name }) => tested.has(name)).map(({ name }) => name);
   return ready.length === 0
-    ? 'To enable automatic failover, first test the restores with `proxwarden drill --all`, then run `proxwarden init --auto`.'
-    : `Run \`proxwarden init --auto\` to enable automatic failover for the guests that passed a test restore: ${listed(ready, 20)}.`;
+    ? advice`to enable automatic failover, first test the restores with ${proxwarden('drill', [], { all: true })}, then run ${proxwarden('init', [], { auto: true })}`
+    : advice`run ${proxwarden('init', [], { auto: true })} to enable automatic failover for the guests that passed a test restore: ${listed(ready, 20)}`;
 }
 
 function wouldBe(

@@ -5,6 +5,7 @@
  */
 
 import { DamagedBackupError, restoreWithRetry } from '../../../act/backup/restore-with-retry.ts';
+import { remainsText } from '../../../act/copy/remove.ts';
 import { MIN_UPTIME_MS } from '../../../act/copy/start/verify.ts';
 import { withCleanupSignal } from '../../../act/operation/cleanup-signal.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
@@ -100,7 +101,7 @@ export async function runDrill(
   const why = signal?.aborted === true ? 'interrupted' : messageOf(stopped);
   const rest =
     left ??
-    op.data.remains ??
+    remainsText(op.data) ??
     (plan.standby === undefined
       ? 'no test copy remains'
       : (op.steps.find(({ name }) => name === 'stop')?.note ?? 'nothing was changed'));

@@ -7,6 +7,9 @@ import { isSameDirectory } from '../../../act/backup/copy-archive.ts';
 import type { ActContext } from '../../../act/operation/context.ts';
 import type { NodeStorage } from '../../../decide/backups/keepers.ts';
 import type { TransferProblem } from '../../../model/state/copying.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { shellStep } from '../../../model/steps/steps.ts';
+import { advice } from '../../../util/advice.ts';
 import { rethrowUnlessStepFailed } from '../../../util/errors.ts';
 import { groupBy } from '../../../util/lists.ts';
 import type { KeptGuest } from '../decide/due.ts';
@@ -64,7 +67,7 @@ async function problemOf(context: ActContext, kept: KeptGuest, own: NodeStorage)
     at: context.runtime.clock.now(),
     failures: 1,
     text: `${own.storage} on ${own.node} and ${keeper.storage} on ${keeper.node} are the same directory, so each archive there exists only once`,
-    next: `run \`pvesm set ${storage} --shared 1${flags}\`; in the inventory, put ${storage} first in backup.storage, and remove backup.copy; then run \`proxwarden doctor\``,
+    next: advice`run ${shellStep(`pvesm set ${storage} --shared 1${flags}`, 'accept-risk')}; in the inventory, put ${storage} first in backup.storage, and remove backup.copy; then run ${proxwarden('doctor')}`,
     isAlerted: true,
   };
 }

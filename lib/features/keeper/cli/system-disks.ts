@@ -8,6 +8,7 @@ import { nodeOfHost } from '../../../model/cluster/node-key.ts';
 import { readDiskArchives } from '../../../observe/backups/disk-archives.ts';
 import { installedNodes } from '../../../state/installed-nodes.ts';
 import { hostOf } from '../../../tell/notify/send-alerts.ts';
+import { textOf } from '../../../util/advice.ts';
 import { orUnknown } from '../../../util/errors.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
@@ -43,6 +44,6 @@ async function adviceFor(
   );
   const advice = freeingAdvice(node, missing, spare);
   return jobs.length === 0
-    ? advice
-    : `${advice}. The backup job ${listed(jobs.map(({ id }) => id))} writes to that disk, and ignores the reserve; once all nodes are online, \`proxwarden init\` offers to replace it`;
+    ? textOf(advice)
+    : `${textOf(advice)}. The backup job ${listed(jobs.map(({ id }) => id))} writes to that disk, and ignores the reserve; once all nodes are online, \`proxwarden init\` offers to replace it`;
 }

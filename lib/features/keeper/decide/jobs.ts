@@ -18,6 +18,7 @@ import type {
 } from '../../../model/cluster/storage.ts';
 import { DEFAULT_COPY, type ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
+import { textOf } from '../../../util/advice.ts';
 import { groupBy, sum } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 
@@ -156,6 +157,6 @@ export function stepsBeforeRun(
       if (old.length >= retained) added -= Math.min(...old.map(({ size }) => size));
     }
     const missing = peak + reserveOf(disk.total) - freeBytes(disk);
-    return missing > 0 ? freeingAdvice(node, missing, spareArchives(here)) : [];
+    return missing > 0 ? textOf(freeingAdvice(node, missing, spareArchives(here))) : [];
   });
 }

@@ -1,7 +1,7 @@
 /** Checks a failover that was approved on the phone against fresh reads. */
 
 import type { ActContext } from '../../../act/operation/context.ts';
-import { blockingGate, adviceOf } from '../../../decide/gate.ts';
+import { blockingGate } from '../../../decide/gate.ts';
 import { addConfirmation } from '../../../decide/proof/extension.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Decision } from '../../../model/decision.ts';
@@ -64,5 +64,5 @@ export async function recordConfirmation(
 function blockedError(guest: string, decision: Decision | undefined): BlockedError {
   const gate = blockingGate(decision?.gates ?? []);
   const why = gate === undefined ? (decision?.why ?? 'it is no longer monitored') : gate.evidence;
-  return new BlockedError(`${guest} cannot be failed over: ${why}`, { hint: adviceOf(gate) });
+  return new BlockedError(`${guest} cannot be failed over: ${why}`, { hint: gate?.flip ?? null });
 }

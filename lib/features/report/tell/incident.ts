@@ -8,6 +8,7 @@ import {
   reasonsOf,
   type GuestMessage,
 } from '../../../tell/progress/group-messages.ts';
+import { textOf } from '../../../util/advice.ts';
 import { listed } from '../../../util/text.ts';
 import { formatMoment, formatSpan } from '../../../util/units.ts';
 import type { Report, ReportGuest } from './model.ts';
@@ -32,7 +33,7 @@ export function incidentsOf({ containers, operations, at, [INTERNAL]: { actions 
     (group) => ({
       title: `${groupHeadline(group)} (since ${formatMoment(Math.min(...group.all.map(({ since }) => since)), at)})`,
       isOutage: false,
-      steps: nextSteps(group.all),
+      steps: nextSteps(group.all).map((step) => textOf(step)),
       reasons: reasonsOf(group),
     }),
   );
@@ -45,7 +46,10 @@ export function incidentsOf({ containers, operations, at, [INTERNAL]: { actions 
     return alerts.length > 0 ? alerts : [{ container, title: '', text: detail, next }];
   });
   const title = `${listed([...names])} ${names.size === 1 ? 'is' : 'are'} down${sinceText(down, at)}`;
-  return [{ title, isOutage: true, steps: nextSteps(all), reasons: reasonsOf({ all }) }, ...others];
+  return [
+    { title, isOutage: true, steps: nextSteps(all).map((step) => textOf(step)), reasons: reasonsOf({ all }) },
+    ...others,
+  ];
 }
 
 /** Empty if only the report's own poll has seen the failure. */

@@ -4,6 +4,7 @@
  */
 
 import { restoreWithRetry } from '../../../act/backup/restore-with-retry.ts';
+import { remainsText } from '../../../act/copy/remove.ts';
 import { detachFromSource } from '../../../act/copy/restore/detach.ts';
 import { buildRestoreCall } from '../../../act/copy/restore/restore-call.ts';
 import { readCopy } from '../../../act/copy/restore/restore-once.ts';
@@ -110,7 +111,7 @@ export async function refreshStandby(
     const left = isStandbyComplete(own.op) ? null : await withCleanupSignal(own, cleanUpRefresh);
     const why = context.signal?.aborted === true ? 'interrupted' : messageOf(error);
     if (left === null) endManualOperation(own, error instanceof CancelledError ? 'cancelled' : 'failed', why);
-    const rest = left ?? own.op.data.remains;
+    const rest = left ?? remainsText(own.op.data);
     const subject = `the standby of ${guest.name} was not refreshed`;
     const reason = `${why}${rest === undefined ? '' : `; ${rest}`}`;
     throw error instanceof CancelledError

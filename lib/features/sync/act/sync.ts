@@ -11,6 +11,7 @@ import { isInventoryFile } from '../../../inventory/read/files.ts';
 import { shortCommit, type SyncRecord } from '../../../model/inventory/checkout.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { ticketLock } from '../../../state/lock/ticket-lock.ts';
+import { textOf } from '../../../util/advice.ts';
 import type { Clock } from '../../../util/clock.ts';
 import {
   errnoOf,
@@ -140,7 +141,7 @@ async function fetchAndApply(context: SyncContext): Promise<SyncResult> {
         : `${error.name} ${error instanceof InputError ? (commit ?? '') : ''}`;
     const kind =
       error.exitCode === EXIT.inconclusive || error.exitCode === EXIT.locked ? 'outage' : 'refusal';
-    updateRecord(context, (record) => withProblem(record, kind, { key, text, next }));
+    updateRecord(context, (record) => withProblem(record, kind, { key, text, next: textOf(next) }));
     throw new ProxwardenError(text, { exitCode: error.exitCode, hint: next, cause: error });
   } finally {
     if (readSyncRecord(git.clone)?.applying == null) removeTree(syncPath(git.clone, 'work'));

@@ -1,6 +1,8 @@
 /** Sends a message through the notification system of the node that ProxWarden runs on (docs/dev/proxmox.md). */
 
 import type { ExecResult, Runtime } from '../../../model/runtime.ts';
+import { shellStep } from '../../../model/steps/steps.ts';
+import { textOf } from '../../../util/advice.ts';
 import { FailedError } from '../../../util/errors.ts';
 import { foreignText } from '../../../util/text.ts';
 import type { Kind } from '../facts/catalogue.ts';
@@ -61,7 +63,7 @@ export class MailQueuedError extends FailedError {
   readonly failure: string | undefined;
   constructor(sentAt: number, failure: string | undefined) {
     super(
-      `${failure === undefined ? '' : `${failure}; `}the mail of Proxmox VE is queued, but not delivered; run \`postqueue -p\` on the node to see why`,
+      `${failure === undefined ? '' : `${failure}; `}the mail of Proxmox VE is queued, but not delivered; run ${textOf(shellStep('postqueue -p', 'none'))} on the node to see why`,
     );
     this.sentAt = sentAt;
     this.failure = failure;

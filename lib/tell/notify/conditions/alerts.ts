@@ -18,7 +18,8 @@ import type { ConditionKey } from '../../../model/conditions.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { ownMember } from '../../../model/inventory/mutual.ts';
 import type { Operation } from '../../../model/operation.ts';
-import { nextStep } from '../../../model/remedy.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { advice } from '../../../util/advice.ts';
 import { listed } from '../../../util/text.ts';
 import { DAY_MS, WEEK_MS } from '../../../util/units.ts';
 import type { Alert } from '../facts/notices.ts';
@@ -83,13 +84,12 @@ function manualStopAlerts({ state, decisions, observation }: RunResult, inventor
               key: `stopped-by-hand ${container}`,
               container,
               text: `ProxWarden takes no action until the guest is started again (${stoppedByHand})`,
-              ...nextStep(
-                current !== null &&
-                  inventory.guests[container]?.mode === 'protect' &&
-                  knownOffline(observation, current.cluster, current.node)
+              next:
+                (current !== null &&
+                inventory.guests[container]?.mode === 'protect' &&
+                knownOffline(observation, current.cluster, current.node)
                   ? startElsewhereAdvice(container)
-                  : null,
-              ),
+                  : null) ?? undefined,
               delayMs: DAY_MS,
               reminderMs: DAY_MS,
             },
@@ -103,7 +103,7 @@ function flappingAlerts({ containers, needs }: RunResult['state'], now: number):
   return Object.entries(containers).flatMap(([container, record]) => {
     const key = `again ${container}` as const;
     const text = repeatedOutagesText(record, Object.hasOwn(needs, key), now);
-    const next = `check \`proxwarden history ${container}\` and the logs of the guest's node`;
+    const next = advice`check ${proxwarden('history', container)} and the logs of the guest's node`;
     return text === null ? [] : [{ key, container, text, next, reminderMs: DAY_MS }];
   });
 }
@@ -119,7 +119,7 @@ function bootOrderAlerts({ state, observation }: RunResult): Alert[] {
         container: null,
         about: { name: listed(order.waiting) },
         text: `cluster ${view.cluster} has no quorum`,
-        ...nextStep(order),
+        next: order.next ?? undefined,
       },
     ];
   });
@@ -145,7 +145,7 @@ function poweredOffAlerts(
               key: `off ${place}`,
               container: null,
               text: 'ProxWarden fenced the node after it failed',
-              next: `find out why ${node} failed, then ${powerOnAdvice(inventory, { cluster, node })}`,
+              next: advice`find out why ${node} failed, then ${powerOnAdvice(inventory, { cluster, node })}`,
               reminderMs: DAY_MS,
               joins: 'move',
             },
@@ -162,7 +162,7 @@ function distrustedFenceAlerts({ state }: RunResult, { clusters }: Inventory): A
         key: `distrusted ${cluster}/${node}`,
         container: null,
         text: `the fence device of ${node} is distrusted: it reported power off while ${node} responded, so a failover from ${node} requires confirmation`,
-        next: `check that ${node} is connected to that plug, turn the plug on, then run \`proxwarden rehearse ${cluster}/${node}\``,
+        next: advice`check that ${node} is connected to that plug, turn the plug on, then run ${proxwarden('rehearse', `${cluster}/${node}`)}`,
         reminderMs: WEEK_MS,
       })),
   );

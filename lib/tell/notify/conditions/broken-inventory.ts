@@ -5,6 +5,9 @@ import { conditionOf, kindOf } from '../../../model/conditions.ts';
 import { isSyncOverdue } from '../../../model/inventory/checkout.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { State } from '../../../model/state/state.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { onNode, toRun } from '../../../model/steps/steps.ts';
+import { advice } from '../../../util/advice.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { DAY_MS, formatAgo, MINUTE_MS } from '../../../util/units.ts';
 import type { Alert } from '../facts/notices.ts';
@@ -27,7 +30,7 @@ export function inventoryAlerts(
   return [
     inventoryAlert(host, {
       text: [standIn.why, ...protectionSummary({ standIn, guests })].join('. '),
-      next: 'run `proxwarden validate` to list all errors',
+      next: advice`${toRun(proxwarden('validate'))} to list all errors`,
       fingerprint: standIn.fingerprint,
       // The guests of the last valid inventory are still monitored.
       isHarmless: Object.keys(guests).length > 0,
@@ -56,7 +59,7 @@ export function withdrawnAlert(host: string, why: string): Alert {
   return inventoryAlert(host, {
     about: { kind: 'inventory-missing' },
     text: `${why}. No guest is monitored or protected until the inventory is restored`,
-    next: 'restore the inventory; if you removed it on purpose, run `proxwarden uninstall` to stop the scheduled runs',
+    next: advice`restore the inventory; if you removed it on purpose, run ${proxwarden('uninstall')} to stop the scheduled runs`,
     fingerprint: `${WITHDRAWN}${digestOf(why)}`,
   });
 }
@@ -69,7 +72,7 @@ export function stoppedSyncAlerts({ checkout }: Inventory, host: string, now: nu
       key: `sync ${host}`,
       container: null,
       text: `the last sync was ${formatAgo(checkout.record.ranAt, now)}, so merged changes are not applied`,
-      next: `run \`proxwarden install --sync\` on ${host} to restart the sync, or \`proxwarden install --sync=false\` to remove it`,
+      next: advice`run ${onNode(host, proxwarden('install', [], { sync: true }))} to restart the sync, or ${proxwarden('install', [], { 'sync=false': true })} to remove it`,
       delayMs: SYNC_DELAY_MS,
       reminderMs: DAY_MS,
     },

@@ -5,7 +5,7 @@
 
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { maintenanceGate } from '../../../decide/brakes/suspensions.ts';
-import { adviceOf, isQueued, stoppingGate } from '../../../decide/gate.ts';
+import { isQueued, stoppingGate } from '../../../decide/gate.ts';
 import { movedAwayAdvice } from '../../../decide/health/migration.ts';
 import { whyNotRunning } from '../../../decide/health/stopped-copy.ts';
 import { isVmidMissing } from '../../../decide/health/verdict.ts';
@@ -16,9 +16,11 @@ import { expectedArrivals, isWithinPlan } from '../../../decide/times/forecast.t
 import type { Decision } from '../../../model/decision.ts';
 import type { Inventory, ProtectedGuest } from '../../../model/inventory/inventory.ts';
 import type { Operation } from '../../../model/operation.ts';
-import { nextStep } from '../../../model/remedy.ts';
 import { sentOf } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { toRun } from '../../../model/steps/steps.ts';
+import { advice, type Advice } from '../../../util/advice.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
@@ -58,13 +60,13 @@ export function withDowntime(alerts: readonly Alert[], result: RunResult, presen
     if (maintenanceGate({ state, observation, container, current, now }) !== null) return [];
     const { verdict, firstFailureAt } = record;
     const op = running.find((each) => each.container === container && each.kind === 'failover');
-    const alert = (kind: Kind, text: string, next: string): Alert => ({
+    const alert = (kind: Kind, text: string, next: Advice): Alert => ({
       key: `down ${container}`,
       container,
       about: { kind },
       text,
       next,
-      ...(kind === 'unprotected' ? {} : { step: stepOf({ next }, kind) }),
+      ...(kind === 'unprotected' ? {} : { step: stepOf(next, kind) }),
     });
     const hasAlert = alerts.some(({ key }) => key === `container ${container}`);
     // An old copy that runs in its place has an alert with other advice.
@@ -99,7 +101,7 @@ export function withDowntime(alerts: readonly Alert[], result: RunResult, presen
       return hasAlert || !isOverdue ? [] : [alert('unprotected', verdict.reason, next)];
     }
     const { evidence = verdict.reason, flip } = stoppingGate(decision) ?? {};
-    const next = flip ?? 'run `proxwarden check` to find the cause; ProxWarden takes no action';
+    const next = flip ?? advice`${toRun(proxwarden('check'))} to find the cause; ProxWarden takes no action`;
     return now >= settledAt - MINUTE_MS
       ? [{ ...alert('maybe-down', evidence, next), delayMs: QUORUM_ALERT_DELAY_MS }]
       : [];
@@ -157,17 +159,17 @@ function overdueAlert(
       : each.container === container && each.step !== undefined,
   );
   if (isAtWork || isAsked) return [];
-  const step = nextStep(
-    adviceOf(stoppingGate(decision)) ?? `run \`proxwarden failover ${container}\`, which names any obstacle`,
-  );
+  const next =
+    stoppingGate(decision)?.flip ??
+    advice`${toRun(proxwarden('failover', container))}, which names any obstacle`;
   return [
     {
       key: `down ${container}`,
       container,
       about: { kind: 'still-down' },
       text: reasonOf(decision),
-      ...step,
-      step: stepOf(step, stoppingGate(decision)?.gate ?? 'overdue'),
+      next,
+      step: stepOf(next, stoppingGate(decision)?.gate ?? 'overdue'),
     },
   ];
 }
@@ -193,19 +195,15 @@ function graceEnd(guest: ProtectedGuest, cluster: string, failedAt: number, { no
 /** An operation makes no progress while its cluster is out of sight, so the step is then that of `visibility`. */
 function lateOperationAlert(op: Operation, visibility: Alert | undefined, now: number): Alert {
   const { container } = op;
-  const { next, remedies = [] } = visibility ?? {};
-  const step = nextStep(
-    next === undefined
-      ? `wait; to follow the progress, run \`proxwarden history ${container}\``
-      : { text: next, remedies },
-  );
+  const next =
+    visibility?.next ?? advice`wait; to follow the progress, run ${proxwarden('history', container)}`;
   return {
     key: `down ${container}`,
     container,
     about: { kind: 'still-down' },
     text: `${progressText(op)}${remainingText(op, now)}`,
-    ...step,
-    step: stepOf(step, 'sight'),
+    next,
+    step: stepOf(next, 'sight'),
   };
 }
 
@@ -227,7 +225,7 @@ function namingGuests(
   return {
     ...visibility,
     parts: [...(visibility.parts ?? []), ...names],
-    ...(isOutage ? { step: stepOf(visibility, 'sight', { failedNode: failedNodeOf(about) }) } : {}),
+    ...(isOutage ? { step: stepOf(visibility.next, 'sight', { failedNode: failedNodeOf(about) }) } : {}),
     ...(names.length === 0 ? {} : { follows: undefined }),
     ...(untitled.length === 0
       ? {}

@@ -1,6 +1,8 @@
 /** The alert of a host whose runs cannot finish. It may be that host's only alert, so it names what is down. Pure. */
 
 import type { ConditionKey } from '../../../model/conditions.ts';
+import { onNode, shellStep, toRun } from '../../../model/steps/steps.ts';
+import type { Advice } from '../../../util/advice.ts';
 import {
   errnoOf,
   InputError,
@@ -9,7 +11,7 @@ import {
   ProxwardenError,
   StateError,
 } from '../../../util/errors.ts';
-import { redact } from '../../../util/redact.ts';
+import { redact, redactAdvice } from '../../../util/redact.ts';
 import { listed, shellWord } from '../../../util/text.ts';
 import type { Alert } from '../facts/notices.ts';
 import { digestOf } from './broken-inventory.ts';
@@ -55,7 +57,7 @@ export function failedRunAlert(
       'Until that is fixed, guests may be neither monitored nor protected',
       ...(failing.length === 0 ? [] : [`Not responding: ${listed(failing, LIST_MAX)}`]),
     ].join('. '),
-    next: redact(step ?? `on ${host}, fix this error: ${cause}`),
+    next: redactAdvice(step ?? `on ${host}, fix this error: ${cause}`),
     parts: [fingerprint, ...offline, ...failing],
     delayMs: failedRunDelayMs(error),
     ...(isShared || isStateUnread ? { fingerprint } : {}),
@@ -66,11 +68,19 @@ function dispensableOf(error: unknown): StateError['dispensable'] {
   return error instanceof StateError ? error.dispensable : undefined;
 }
 
-function stepAfter(error: unknown, host: string): string | undefined {
+function stepAfter(error: unknown, host: string): Advice | undefined {
   const { path, sha256 = '' } = dispensableOf(error) ?? {};
   // The message may be read after the file has been repaired.
   if (path !== undefined)
-    return `run \`sha256sum <${shellWord(path)} | grep -q ^${sha256.slice(0, 8)} && mv ${shellWord(path)} ${shellWord(`${path}.damaged`)}\` on ${host}`;
+    return toRun(
+      onNode(
+        host,
+        shellStep(
+          `sha256sum <${shellWord(path)} | grep -q ^${sha256.slice(0, 8)} && mv ${shellWord(path)} ${shellWord(`${path}.damaged`)}`,
+          'none',
+        ),
+      ),
+    );
   if (!(error instanceof ProxwardenError)) return undefined;
   return errnoOf(error.cause) === 'ENOSPC' ? `free up disk space on ${host}` : error.hint;
 }

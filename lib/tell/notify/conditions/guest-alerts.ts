@@ -5,7 +5,7 @@ import { guestsInErrorState } from '../../../act/exit-code.ts';
 import type { ReconcileFinding } from '../../../act/original/finding.ts';
 import { maintenanceGate } from '../../../decide/brakes/suspensions.ts';
 import { assess } from '../../../decide/decide.ts';
-import { adviceOf, blockingGate, gateCause, stoppingGate } from '../../../decide/gate.ts';
+import { blockingGate, gateCause, stoppingGate } from '../../../decide/gate.ts';
 import { failuresWithoutNode } from '../../../decide/gates/retry.ts';
 import { waysBack } from '../../../decide/guest/way-back.ts';
 import { FALLBACK_PART } from '../../../decide/health/dead-disk.ts';
@@ -19,13 +19,14 @@ import { INTERNAL } from '../../../model/internal.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { Operation } from '../../../model/operation.ts';
 import { countDoneSteps } from '../../../model/phase.ts';
-import { nextStep } from '../../../model/remedy.ts';
 import type { Situation } from '../../../model/situation.ts';
 import type { GuestState, State } from '../../../model/state/state.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { advice, withNext } from '../../../util/advice.ts';
 import { addTo } from '../../../util/lists.ts';
 import type { Kind } from '../facts/catalogue.ts';
-import { commandsIn, stepOf } from '../facts/items.ts';
-import { splitOffStep, worded, type Alert } from '../facts/notices.ts';
+import { stepOf } from '../facts/items.ts';
+import { worded, type Alert } from '../facts/notices.ts';
 import {
   failedNodeOf,
   nodeDownAlert,
@@ -46,7 +47,7 @@ const CHOICES = new Set<Kind | undefined>(['runs-twice', 'two-versions']);
 /** Why a guest is not protected, and the operator's next step. */
 type AlertReason = Pick<
   Alert,
-  'text' | 'next' | 'remedies' | 'delayMs' | 'action' | 'parts' | 'isHarmless' | 'title' | 'about'
+  'text' | 'next' | 'delayMs' | 'action' | 'parts' | 'isHarmless' | 'title' | 'about'
 > & {
   /** What identifies its step beside the commands: the failed gate, and the nodes that lack something. */
   readonly cause?: string | undefined;
@@ -84,7 +85,7 @@ export function guestAlerts(
   for (const [name, next] of ways) {
     const [first, ...more] = reasons.get(name) ?? [];
     if (first === undefined) continue;
-    reasons.set(name, [{ ...first, next, remedies: [] }, ...more]);
+    reasons.set(name, [{ ...first, next }, ...more]);
     stuck.add(name);
   }
   return [...reasons].map(([container, all]) => alertOf(result, container, all, stuck.has(container)));
@@ -132,7 +133,7 @@ function obstacles(
       addTo(reasons, container, {
         text: outcome.text,
         next: outcome.next,
-        remedies: outcome.remedies,
+
         delayMs: ALERT_DELAY_MS,
       });
   // Raised with the notice of the failure, so that the next poll sends no second message.
@@ -155,27 +156,17 @@ function obstacles(
       addTo(reasons, container, {
         text: deferred.text,
         next: deferred.next,
-        remedies: deferred.remedies,
+
         parts: [id],
       });
   return reasons;
 }
 
 function findingReason(finding: ReconcileFinding, state: State): AlertReason {
-  const {
-    container,
-    text,
-    next,
-    remedies = [],
-    isHarmless,
-    part,
-    blocksFailover,
-    runsTwice,
-    isChoice,
-  } = finding;
+  const { container, text, next, isHarmless, part, blocksFailover, runsTwice, isChoice } = finding;
   return {
     text,
-    ...(next === undefined ? {} : nextStep({ text: next, remedies })),
+    next,
     ...(blocksFailover === true ? aboutUnprotected(state, container) : {}),
     ...(runsTwice === true ? worded(container, { kind: 'runs-twice' } as const) : {}),
     ...(isChoice === true ? worded(container, { kind: 'two-versions' } as const) : {}),
@@ -193,7 +184,7 @@ function alertOf(
 ): Alert {
   const key = `container ${container}` as const;
   const { down = false, verdict, lastHealthyAt } = state.containers[container] ?? {};
-  const { next, remedies = [], cause = '', nodes = [] } = all.find((why) => why.next !== undefined) ?? {};
+  const { next, cause = '', nodes = [] } = all.find((why) => why.next !== undefined) ?? {};
   const isFailing = decisions.every(
     (each) => each.container !== container || each.verdict.kind !== 'healthy',
   );
@@ -207,12 +198,10 @@ function alertOf(
     .flatMap(({ action, parts: own = [] }) => (action === undefined ? own : [action.place, ...own]));
   const failedNode = all[0]?.action?.place ?? failedNodeOf(all[0]?.about);
   const step = {
-    ...stepOf({ next, remedies }, cause, { subjects: [...nodes, ...parts], failedNode }),
+    ...stepOf(next, cause, { subjects: [...nodes, ...parts], failedNode }),
     ...(isChoice || parts.includes(FALLBACK_PART) ? { risksData: true } : {}),
   };
-  // The step may contain that of another reason.
-  const withoutStep = ({ text, next: own = next }: AlertReason): string =>
-    splitOffStep({ text, next: next?.includes(own ?? '') === true ? own : next }).text;
+
   return {
     key,
     container,
@@ -228,8 +217,8 @@ function alertOf(
       ? { isAboutCopies: true }
       : {}),
     isHarmless,
-    text: [...new Set(all.map(withoutStep))].join('; '),
-    ...nextStep(next === undefined ? null : { text: next, remedies }),
+    text: [...new Set(all.map(({ text }) => text))].join('; '),
+    next,
     delayMs: Math.min(...all.map(({ delayMs = 0 }) => delayMs)),
   };
 }
@@ -256,7 +245,7 @@ function withLackOfSpace(situation: Situation, guest: string): AlertReason {
   const record = situation.state.containers[guest];
   const error = errorStateReason(guest, record);
   // After a failed move, its own copy may take the space, and another move would fail alike.
-  if (record?.down !== true || record.verdict?.kind !== 'unhealthy' || stepOfError(record) !== undefined)
+  if (record?.down !== true || record.verdict?.kind !== 'unhealthy' || record.error?.next !== undefined)
     return error;
   const [move] = decideByHand(situation, [guest]);
   if (move?.action !== null || gateCause(blockingGate(move.gates), 'lacks-space') === undefined) return error;
@@ -264,27 +253,23 @@ function withLackOfSpace(situation: Situation, guest: string): AlertReason {
   return { ...lack, text: `${error.text}; ${lack.text}` };
 }
 
-/** Some failures have their advice only in their text. */
-function stepOfError(record: GuestState | undefined): string | undefined {
-  const { reason = '', next } = record?.error ?? {};
-  return next ?? (commandsIn(reason).length > 0 ? reason : undefined);
-}
-
 /** The alert for a guest in the error state, which lasts until `ack`. */
 export function errorStateReason(
   guest: string,
   record: GuestState | undefined,
 ): Pick<Alert, 'text' | 'next'> {
-  const { reason: text = '' } = record?.error ?? {};
-  const next = stepOfError(record);
-  const ack = `\`proxwarden ack ${guest}\``;
+  const { reason: text = '', next } = record?.error ?? {};
+  const ack = proxwarden('ack', guest);
   // The step of the failed operation is more exact, and its failover skips the restart that follows an `ack`.
   if (next !== undefined && record?.down === true && record.verdict?.kind !== 'healthy')
     return {
-      text: splitOffStep({ text, next }).text,
-      next: `${next}. Once the cause is fixed, ${ack} resumes the automatic recovery`,
+      text,
+      next: advice`${next}. Once the cause is fixed, ${ack} resumes the automatic recovery`,
     };
-  return { text, next: `find the cause with \`proxwarden history ${guest}\`, fix it, then run ${ack}` };
+  return {
+    text: withNext({ text, next }),
+    next: advice`find the cause with ${proxwarden('history', guest)}, fix it, then run ${ack}`,
+  };
 }
 
 /** Why a decision is blocked, without gate names and proof levels, which only `decide --explain` shows. */
@@ -298,7 +283,7 @@ function whyBlocked(decision: Decision): AlertReason {
   const event = offline === undefined ? '' : `node ${offline} is offline, and `;
   return {
     text: `${event}${stuck === undefined ? why : stuck.evidence}`,
-    ...nextStep(adviceOf(advising)),
+    next: advising?.flip ?? undefined,
     cause: `${advising?.gate} ${decision.current?.node}`,
     nodes: sickNode === undefined ? gateCause(advising, 'lacks-space')?.nodes : [sickNode],
     // The restore of the last backup waits until an alert with this part has been sent.

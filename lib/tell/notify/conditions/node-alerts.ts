@@ -5,7 +5,7 @@ import { lastBackupOf } from '../../../decide/backups/last-backups.ts';
 import { isQuorumLossLasting, missedBackupsText } from '../../../decide/backups/without-quorum.ts';
 import type { HeldGuest } from '../../../decide/boot/boot-rule.ts';
 import { maintenanceGate } from '../../../decide/brakes/suspensions.ts';
-import { reconnectAdvice, restartCorosyncCommand } from '../../../decide/nodes/disagreement.ts';
+import { reconnectAdvice, restartCorosyncStep } from '../../../decide/nodes/disagreement.ts';
 import { isOutageExpected, isQuorumLossPlanned } from '../../../decide/nodes/view-problems.ts';
 import { hasResponded } from '../../../decide/proof/failed-reads.ts';
 import { failOver, ifFailed, unplug } from '../../../decide/remedies/failed-node.ts';
@@ -21,10 +21,13 @@ import {
 } from '../../../decide/two-nodes/lone-node.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
-import { advice, nextStep } from '../../../model/remedy.ts';
 import type { Isolation } from '../../../model/state/own-node.ts';
 import { STATE_FORMAT } from '../../../model/state/release.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { isHarmful } from '../../../model/steps/remedy.ts';
+import { forNode, onNode, shellStep, toRun } from '../../../model/steps/steps.ts';
 import { lastPollOn, releaseOn } from '../../../state/installed-nodes.ts';
+import { advice, type Advice } from '../../../util/advice.ts';
 import { capitalize, counted, listed } from '../../../util/text.ts';
 import { DAY_MS, formatMoment, MINUTE_MS } from '../../../util/units.ts';
 import { worded, type Alert } from '../facts/notices.ts';
@@ -56,7 +59,7 @@ export function stoppedServiceAlerts({ state, observation }: RunResult): Alert[]
       text: `${name} has not polled since ${formatMoment(polledAt, observation.at)}, so it would not act if another node failed`,
       next:
         stepForOlderNode(state, name, upgraded) ??
-        `on ${name}, find the cause with \`journalctl -u proxwarden\`, then run \`systemctl enable --now proxwarden.timer\`. If ${name} was reinstalled, run \`proxwarden init\` on another node instead`,
+        advice`on ${name}, find the cause with ${forNode(name, shellStep('journalctl -u proxwarden', 'none'))}, then run ${forNode(name, shellStep('systemctl enable --now proxwarden.timer', 'none'))}. If ${name} was reinstalled, run ${proxwarden('init')} on another node instead`,
       delayMs: watchedUntil - polledAt < STARTUP_MS ? Infinity : STARTUP_MS,
       reminderMs: DAY_MS,
     };
@@ -114,10 +117,7 @@ export function isolationAlert(result: RunResult, own: IsolatedNode): Alert {
 /** `pvescheduler` starts only after the guests. */
 const noJobsOn = (node: string): string => `. Meanwhile, ${node} runs no backup or replication job`;
 
-type Description = Pick<
-  Alert,
-  'title' | 'about' | 'text' | 'next' | 'remedies' | 'action' | 'parts' | 'delayMs'
->;
+type Description = Pick<Alert, 'title' | 'about' | 'text' | 'next' | 'action' | 'parts' | 'delayMs'>;
 
 function bootHoldAlert({ state }: RunResult): Alert {
   const node = state.ownNode?.name ?? 'this node';
@@ -129,7 +129,7 @@ function bootHoldAlert({ state }: RunResult): Alert {
     text: `${node} has had quorum alone, so its boot hold waits until ProxWarden on ${other} has checked for newer copies. That has not happened${waiting.length === 0 ? '' : `. Waiting: ${listed(waiting, LIST_MAX)}`}${noJobsOn(node)}`,
     next:
       stepForOlderNode(state, other, node) ??
-      `run \`proxwarden reconcile --end-hold\` on ${node}, which keeps superseded guests stopped and starts the others`,
+      advice`${toRun(onNode(node, proxwarden('reconcile', [], { 'end-hold': true })))}, which keeps superseded guests stopped and starts the others`,
     parts: waiting,
   };
 }
@@ -156,7 +156,7 @@ function noWitnessAlert(
   const next = isResponding
     ? reconnectAdvice(observation.clusters[cluster])
     : step === null
-      ? `power on ${others}. If that fails, and ${condition}, run \`proxwarden reconcile --end-hold\` on ${node}`
+      ? advice`power on ${others}. If that fails, and ${condition}, run ${onNode(node, proxwarden('reconcile', [], { 'end-hold': true }))}`
       : advice`power on ${others}${ifFailed(advice`. If it has failed, and ${condition}, ${step}`)}`;
   const peerGuests = Object.keys(state.containers).filter((name) => {
     const current = state.containers[name]?.current;
@@ -171,7 +171,7 @@ function noWitnessAlert(
       ...(peerGuests.length === 0 ? {} : lastBackupOf(state, peerGuests, observation.at)),
     },
     text: `${node} has booted without ${others}, and cannot rule out a failover of its guests${reasons.length === 0 ? '' : `, because ${listed(reasons)}`}${areUp || names.length === 0 ? '' : `. Waiting: ${listed(names, LIST_MAX)}`}${down}${held.some(({ starter }) => starter === 'node') ? noJobsOn(node) : ''}`,
-    ...nextStep(next),
+    next: next ?? undefined,
     parts: names,
     // After a power cut, the other nodes and the backup storage may still be booting.
     delayMs: names.length === 0 || observation.at - bootedAt < STARTUP_MS ? Infinity : 0,
@@ -199,14 +199,14 @@ function isPlanned(
 function stepToRejoin(
   { state, observation }: Pick<RunResult, 'state' | 'observation'>,
   node: string,
-): string {
+): Advice {
   const [cluster = '', { nodes = [] } = {}] =
     Object.entries(state.clusters).find(([, own]) => own.nodes.some(({ name }) => name === node)) ?? [];
   const silent = nodes.flatMap(({ name }) =>
     name === node || hasResponded(observation, { cluster, node: name }) ? [] : name,
   );
   return silent.length === 0 || observation.clusters[cluster]?.quorate === true
-    ? `check the network cable and the corosync link of ${node}; if they work, run \`${restartCorosyncCommand(observation.clusters[cluster])}\` there`
+    ? advice`check the network cable and the corosync link of ${node}; if they work, run ${restartCorosyncStep(observation.clusters[cluster])} there`
     : `check the power and network cable of ${listed(silent)}, and then the network of ${node}`;
 }
 
@@ -221,7 +221,7 @@ function describeIsolation(
     return {
       about: { kind: 'no-cluster-fs', name: node },
       text,
-      next: `run \`systemctl restart pve-cluster\` on ${node}`,
+      next: toRun(onNode(node, shellStep('systemctl restart pve-cluster', 'none'))),
     };
   const { title, about } = worded(null, { kind: 'no-quorum', name: node } as const);
   const nodes = twoNodesOf(state, node);
@@ -246,8 +246,8 @@ function describeIsolation(
     return {
       about: { ...about, omitted: [lacks, ...(refusal.errors === undefined ? [] : [refusal.errors])] },
       text: `${lacks}; ${refusal.why}`,
-      ...(isWorthIt || refusal.remedies === undefined
-        ? nextStep({ text: refusal.next, remedies: refusal.remedies ?? [] })
+      ...(isWorthIt || !isHarmful(refusal.next)
+        ? { next: refusal.next }
         : {
             next: isResponding
               ? reconnectAdvice(observation.clusters[cluster])
@@ -282,7 +282,7 @@ function describeIsolation(
     text: hasRebooted(state, bootedAt)
       ? `${lacks}. It has booted, and starts no guest without quorum${stranded}`
       : `${lacks}${moves ? '' : '. Without quorum, it can neither start nor back up a guest'}${stranded}${lossless.join('')}`,
-    ...nextStep(advice`${failed.next}${unlistedText({ inventory, state, observation }, peer)}`),
+    next: advice`${failed.next}${unlistedText({ inventory, state, observation }, peer)}` ?? undefined,
     parts: [nodeKey(peer)],
     ...(hasButton ? { action: { kind: 'failover', place: nodeKey(peer) } } : {}),
   };

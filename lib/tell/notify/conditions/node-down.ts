@@ -15,8 +15,9 @@ import type { ClusterView } from '../../../model/cluster/observation.ts';
 import type { Decision, FailoverAction } from '../../../model/decision.ts';
 import type { Target } from '../../../model/inventory/inventory.ts';
 import { labelWithName } from '../../../model/rehearsal.ts';
-import { advice, nextStep, type Advice, type AdvicePart } from '../../../model/remedy.ts';
 import type { Situation } from '../../../model/situation.ts';
+import { subjectsOf } from '../../../model/steps/remedy.ts';
+import { advice, type Advice } from '../../../util/advice.ts';
 import { counted, listed } from '../../../util/text.ts';
 import { MINUTE_MS, formatMoment, formatSpan } from '../../../util/units.ts';
 import type { KnownAbout } from '../facts/catalogue.ts';
@@ -28,7 +29,7 @@ export function nodeDownAlert(
   { cluster, node, requested }: NodeDown,
   guest: string,
   { from, backupAt, fence }: FailoverAction,
-): Pick<Alert, 'title' | 'about' | 'text' | 'next' | 'remedies' | 'action' | 'delayMs'> {
+): Pick<Alert, 'title' | 'about' | 'text' | 'next' | 'action' | 'delayMs'> {
   const isAmbiguous = Object.keys(state.lastSeenOnline).some(
     (place) => place.endsWith(`/${node}`) && place !== nodeKey({ cluster, node }),
   );
@@ -45,9 +46,9 @@ export function nodeDownAlert(
     text: [`${news}${loss}`, ...losslessRecovery({ inventory, state, observation }, from, [guest])].join(
       '; ',
     ),
-    ...nextStep(
-      advice`${next}${unprovenWatchdogText(observation.clusters[cluster], node)}${unlistedText({ inventory, state, observation }, { cluster, node })}`,
-    ),
+    next:
+      advice`${next}${unprovenWatchdogText(observation.clusters[cluster], node)}${unlistedText({ inventory, state, observation }, { cluster, node })}` ??
+      undefined,
     ...delayIfReported(state, { cluster, node }),
     action: { kind: 'failover', place: nodeKey({ cluster, node }) },
   };
@@ -64,7 +65,7 @@ export function failedNode(
   target: Target,
   steps: Advice | null,
   condition = 'If it has failed',
-): { readonly about: KnownAbout; readonly next: AdvicePart } {
+): { readonly about: KnownAbout; readonly next: Advice | null } {
   const name = nodeKey(target);
   const [kind, first] = isShutDown(state, name)
     ? (['node-shut-down', `power on ${target.node}`] as const)
@@ -80,7 +81,7 @@ export function failedNodeOf(about: Alert['about']): string | undefined {
   return about?.kind === 'node-down' || about?.kind === 'node-shut-down' ? about.name : undefined;
 }
 
-type Blocked = Pick<Alert, 'about' | 'text' | 'next' | 'remedies' | 'delayMs'>;
+type Blocked = Pick<Alert, 'about' | 'text' | 'next' | 'delayMs'>;
 
 /** Whatever prevents the failover from an offline node, that node's return brings the guest back without loss. */
 export function withFailedNode<T extends Blocked>(
@@ -97,9 +98,9 @@ export function withFailedNode<T extends Blocked>(
   // A node that was powered off on purpose is not to be powered on in passing.
   const { fences = [], at = now } = observation.clusters[current.cluster] ?? {};
   const isOff = fences.some(({ node, power }) => node === current.node && power === 'off');
-  const isAboutNode = why.remedies?.some(({ subject }) => subject === nodeKey(current)) === true;
+  const isAboutNode = subjectsOf(why.next).includes(nodeKey(current));
   const { about, next } = failedNode(state, current, null);
-  const first = advice`${next}${why.next === undefined ? '' : `. If it stays down, ${why.next}`}`;
+  const first = advice`${next}${why.next === undefined ? '' : advice`. If it stays down, ${why.next}`}`;
   // The advised command accepts the age of that backup, so a failover is possible.
   const old = observation.backups.find(({ volid }) => volid === tooOldBackup(decision)?.volid);
   const lostMs = old && Math.max(mayHaveWrittenUntil(state, inventory, current, now) - old.at, 0);
@@ -114,7 +115,7 @@ export function withFailedNode<T extends Blocked>(
         ? awaitingProof(observation, decision)
         : { obstacle: stoppingGate(decision)?.gate, lostMs, backupAt: old?.at }),
     },
-    ...(isOff || (isAboutNode && about.kind === 'node-down') || first === null ? {} : { next: first.text }),
+    ...(isOff || (isAboutNode && about.kind === 'node-down') || first === null ? {} : { next: first }),
   };
 }
 

@@ -6,6 +6,9 @@ import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { memberName, ownMember } from '../../../model/inventory/mutual.ts';
 import { SYSTEM_AUTHOR } from '../../../model/state/empty-state.ts';
 import type { Suspension } from '../../../model/state/state.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { shellStep } from '../../../model/steps/steps.ts';
+import { advice } from '../../../util/advice.ts';
 import { maintenanceLine } from '../../formats/suspensions.ts';
 import type { Alert } from '../facts/notices.ts';
 
@@ -36,7 +39,7 @@ export function pauseAlerts(
             container: null,
             about: own === null ? {} : { name: memberName(inventory, own.cluster) },
             text: pauseText(paused, now),
-            next: `${paused.by === SYSTEM_AUTHOR ? 'unless you are working on a node or guest' : 'to resume'}, run \`proxwarden unpause\``,
+            next: advice`${paused.by === SYSTEM_AUTHOR ? 'unless you are working on a node or guest' : 'to resume'}, run ${proxwarden('unpause')}`,
             // No delay if ProxWarden paused itself, because no operator knows of that pause.
             ...(paused.by === SYSTEM_AUTHOR ? {} : patience(paused)),
           },
@@ -45,14 +48,14 @@ export function pauseAlerts(
       key: `maintenance ${name}`,
       container: name.includes('/') ? null : name,
       text: maintenanceLine(name, suspension, now),
-      next: `when the work is done, run \`proxwarden maintenance end ${name.includes('/') ? '--node ' : ''}${name}\``,
+      next: advice`when the work is done, run ${name.includes('/') ? proxwarden('maintenance end', [], { node: name }) : proxwarden('maintenance end', name)}`,
       ...patience(suspension),
     })),
     ...ofProxmox.map(({ cluster, name }): Alert => ({
       key: `maintenance mode ${cluster}/${name}`,
       container: null,
       text: 'guests on this node are not failed over',
-      next: `to end it, run \`ha-manager crm-command node-maintenance disable ${name}\``,
+      next: advice`to end it, run ${shellStep(`ha-manager crm-command node-maintenance disable ${name}`, 'none')}`,
       ...forgotten,
     })),
   ];

@@ -16,7 +16,7 @@ import { sentOf } from '../../../model/state/need.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
 import { riskOf } from '../facts/catalogue.ts';
-import { splitOffStep, type Alert } from '../facts/notices.ts';
+import { type Alert } from '../facts/notices.ts';
 import { isMoving } from '../facts/progress.ts';
 import { unverifiedAlert } from './unverified.ts';
 
@@ -39,7 +39,8 @@ export function dailyCheckAlerts({ state }: RunResult, running: readonly Operati
       container: null,
       title,
       about: { kind, guests, obstacle: key, omitted } as const,
-      ...(next?.endsWith(text) === true ? { text: '', next } : splitOffStep({ text, next })),
+      text,
+      next,
       // A missing node is one piece of news, however many guests have recovered since.
       parts: awaitsNode === true ? undefined : guests,
       // Risks can wait until the outage is over.

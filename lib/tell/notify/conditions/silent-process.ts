@@ -13,7 +13,7 @@ export function withSilentProcesses(alerts: readonly Alert[], { decisions, state
     const isDown = verdict.kind !== 'healthy' && state.containers[container]?.firstFailureAt != null;
     if (internal?.silent === undefined || !isDown || isSuspended) return [];
     const about = { kind: 'still-down' } as const;
-    const step = stepOf(internal.silent, 'silent process');
+    const step = stepOf(internal.silent.next, 'silent process');
     return [{ key: `down ${container}`, container, about, ...internal.silent, step }];
   });
   return [...alerts.filter(({ key }) => own.every((each) => each.key !== key)), ...own];

@@ -34,7 +34,7 @@ export function withUnverified(alerts: readonly Alert[], poll: Poll): Alert[] {
 export function withUnverifiedFindings(needs: State['needs']): State['needs'] {
   const entries = Object.entries(needs).map(([key, need]): [string, Need] => {
     if (conditionOf(key)?.kind !== 'ahead') return [key, need];
-    const { next: _next, remedies: _remedies, ...known } = need;
+    const { next: _next, ...known } = need;
     const { text, about } = unverifiedAlert(
       { ...need, key: 'ahead' },
       'this node cannot run the daily check now',

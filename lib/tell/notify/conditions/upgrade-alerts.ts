@@ -2,20 +2,23 @@
 
 import type { TwoNodes } from '../../../decide/two-nodes/lone-node.ts';
 import type { State } from '../../../model/state/state.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { onNode, toRun } from '../../../model/steps/steps.ts';
 import { nodesToUpgrade } from '../../../state/installed-nodes.ts';
+import { advice, type Advice } from '../../../util/advice.ts';
 import { listed } from '../../../util/text.ts';
 import { DAY_MS, HOUR_MS } from '../../../util/units.ts';
 import type { Alert } from '../facts/notices.ts';
 
 const LIST_MAX = 30;
 
-function upgradeStep(upgraded: string): string {
-  return `run \`proxwarden install --all-nodes\` on ${upgraded}`;
+function upgradeStep(upgraded: string): Advice {
+  return toRun(onNode(upgraded, proxwarden('install', [], { 'all-nodes': true })));
 }
 
 /** Null: `node` can read the state. `upgraded`: a node that has the new release. */
-export function stepForOlderNode(state: State, node: string, upgraded = 'an upgraded node'): string | null {
-  return nodesToUpgrade(state).includes(node) ? `to upgrade ${node}, ${upgradeStep(upgraded)}` : null;
+export function stepForOlderNode(state: State, node: string, upgraded = 'an upgraded node'): Advice | null {
+  return nodesToUpgrade(state).includes(node) ? advice`to upgrade ${node}, ${upgradeStep(upgraded)}` : null;
 }
 
 interface Unfinished {
@@ -48,7 +51,7 @@ export function outdatedNodeAlert({ node, other }: TwoNodes, why: string): Alert
     container: null,
     about: { kind: 'upgrade-outdated', name: node },
     text: `${why}. ProxWarden only monitors on ${node}, so that the older release on ${other} can still read the state`,
-    next: `power on ${other}. If it has failed permanently, run \`proxwarden reconcile --end-hold\` on ${node}`,
+    next: advice`power on ${other}. If it has failed permanently, run ${onNode(node, proxwarden('reconcile', [], { 'end-hold': true }))}`,
     parts: ['outdated'],
   };
 }

@@ -17,7 +17,8 @@ import type { ClusterView } from '../../../model/cluster/observation.ts';
 import { kindOf } from '../../../model/conditions.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { haveSameName, ownMember, peerOf } from '../../../model/inventory/mutual.ts';
-import { advice, nextStep } from '../../../model/remedy.ts';
+import { onNode, shellStep } from '../../../model/steps/steps.ts';
+import { advice, textOf } from '../../../util/advice.ts';
 import { listed } from '../../../util/text.ts';
 import { DAY_MS } from '../../../util/units.ts';
 import type { KnownAbout } from '../facts/catalogue.ts';
@@ -42,7 +43,7 @@ export function stalledNodeAlerts({ observation }: RunResult, inventory: Invento
         key: `stalled ${cluster}/${name}`,
         container: null,
         text: `${name} responds, but reports no statistics. The usual cause is a hung mount, which can block backups and failovers there`,
-        next: `fix or unmount any storage that hangs, then run \`systemctl restart pvestatd\` on ${name}`,
+        next: advice`fix or unmount any storage that hangs, then run ${onNode(name, shellStep('systemctl restart pvestatd', 'none'))}`,
         delayMs: STALLED_DELAY_MS,
         reminderMs: DAY_MS,
       })),
@@ -52,7 +53,9 @@ export function stalledNodeAlerts({ observation }: RunResult, inventory: Invento
 /** The same alerts for cron's mail, once they are due. While the guests serve, nothing else in it shows the problem. */
 export function stalledNodeWarnings({ needs }: RunResult['state']): string[] {
   return Object.entries(needs).flatMap(([key, { toldAt, dormant, text, next }]) =>
-    kindOf(key) === 'stalled' && toldAt !== null && dormant !== true ? [[text, next].join(' → ')] : [],
+    kindOf(key) === 'stalled' && toldAt !== null && dormant !== true
+      ? [[text, textOf(next)].join(' → ')]
+      : [],
   );
 }
 
@@ -86,7 +89,7 @@ export function visibilityAlerts(
     ...problems.map(({ text }) => text),
   ];
   const next = problems.find((problem) => problem.next !== undefined)?.next;
-  const remedies = problems.flatMap((problem) => problem.remedies ?? []);
+
   const isPlanned =
     problems.length === texts.length &&
     problems.every(({ cluster = '' }) => {
@@ -110,7 +113,7 @@ export function visibilityAlerts(
           about,
           text: details.join('; '),
           ...(next === undefined ? {} : { next }),
-          ...(remedies.length === 0 ? {} : { remedies }),
+
           ...stepWithoutCanaries({ state, observation }, inventory, about),
           ...aboutFailedNode({ state, observation }, inventory, details),
           delayMs: isPlanned ? Infinity : delayMs,
@@ -140,7 +143,9 @@ function stepWithoutCanaries(
     { inventory, state, target: peer, since: silent.since },
     haveSameName(inventory),
   );
-  return step === null ? {} : nextStep(advice`check the power and network cable of ${peer.node}; ${step}`);
+  return step === null
+    ? {}
+    : { next: advice`check the power and network cable of ${peer.node}; ${step}` ?? undefined };
 }
 
 /** One of two nodes has failed, and the other has no quorum until an operator lowers the votes. */
@@ -167,7 +172,7 @@ function aboutFailedNode(
   return {
     text: [...texts, ...lossless].join('; '),
     about: { ...about, guests, ...lastBackupOf(state, guests, observation.at) },
-    ...nextStep(advice`${next}${unlistedText({ inventory, state, observation }, failed)}`),
+    next: advice`${next}${unlistedText({ inventory, state, observation }, failed)}` ?? undefined,
     parts: [nodeKey(failed)],
   };
 }

@@ -24,8 +24,8 @@ import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { NodeView } from '../../../model/cluster/observation.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { Operation } from '../../../model/operation.ts';
-import { advice, nextStep } from '../../../model/remedy.ts';
 import { installedNodes } from '../../../state/installed-nodes.ts';
+import { advice } from '../../../util/advice.ts';
 import { listed } from '../../../util/text.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, WEEK_MS } from '../../../util/units.ts';
 import type { Alert } from '../facts/notices.ts';
@@ -108,7 +108,7 @@ function spareVoteAlert(
     text: `${cluster} has no spare vote: ${noSpareVoteWarning(state.neededVoters?.[cluster] ?? [])}`,
     ...(isEarly || !view.quorate
       ? { delayMs: Infinity }
-      : { delayMs, ...nextStep(advice`${returnAdvice(view)}. If you cannot, ${disarm}`) }),
+      : { delayMs, next: advice`${returnAdvice(view)}. If you cannot, ${disarm}` ?? undefined }),
     reminderMs: WEEK_MS,
   };
 }
@@ -156,7 +156,7 @@ function nodeAlert(input: Input, { name: node, online, isIsolated, uptimeSeconds
       ...reset,
       about: { kind: 'reset-with-qdevice' },
       text: QDEVICE_RISK,
-      ...nextStep(advice`${off}. After the repair, power it on only while the other node is online`),
+      next: advice`${off}. After the repair, power it on only while the other node is online` ?? undefined,
     };
   return isIsolated === true || isOpen
     ? {

@@ -4,9 +4,11 @@ import { outageText } from '../../../decide/times/cost.ts';
 import { conditionOf } from '../../../model/conditions.ts';
 import type { Event } from '../../../model/events.ts';
 import { INTERNAL } from '../../../model/internal.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { advice } from '../../../util/advice.ts';
 import { formatMoment } from '../../../util/units.ts';
 import type { KnownAbout } from '../facts/catalogue.ts';
-import { createNotice, failbackAdvice, splitOffStep, type Notice, type Urgency } from '../facts/notices.ts';
+import { createNotice, failbackAdvice, type Notice, type Urgency } from '../facts/notices.ts';
 import { answersNotice, endedNotice, startedNotice } from './operation-notices.ts';
 
 /** The notice for an event, or null if it needs none. `at` is in epoch ms. */
@@ -107,7 +109,7 @@ function noteNotice(note: Extract<Event, { kind: 'note' }>, at: number): Notice 
   const urgency = isUrgent ? 'urgent' : urgent || level === 'warn' ? 'warning' : 'info';
   return {
     ...createNotice(at, urgent ? 'needs-person' : topic, urgency, container, subject, text),
-    ...splitOffStep({ text, next: more?.next }),
+    next: note.next,
     ...(more?.about?.guests === undefined
       ? {}
       : { claims: claimsOfMove(more.about.kind, more.about.guests) }),
@@ -133,14 +135,14 @@ function reconciledNotice(
   const { label, node, epoch, wasAway, wasRunning, isAtHome, hasLostChanges, isNeeded = false } = oldCopy;
   const next =
     oldCopy.isReplaced === true
-      ? `${node} seems to be a new installation; run \`proxwarden init\`, which asks before it changes anything`
-      : failbackAdvice(container);
-  const advice = wasAway && ((isAtHome && !isNeeded) || oldCopy.isReplaced === true) ? { next } : {};
+      ? advice`${node} seems to be a new installation; run ${proxwarden('init')}, which asks before it changes anything`
+      : failbackAdvice(proxwarden('failback', container));
+  const step = wasAway && ((isAtHome && !isNeeded) || oldCopy.isReplaced === true) ? { next } : {};
   const old = `the old copy (${label} on ${node})`;
   if (wasRunning)
     return {
       ...notice('warning', { kind: 'old-copy-stopped' }, `${old} was running and has been stopped`),
-      ...advice,
+      ...step,
     };
   const about: KnownAbout = wasAway ? { kind: 'node-back', name: node } : { kind: 'old-copy-kept' };
   return {
@@ -153,7 +155,7 @@ function reconciledNotice(
             : { ...about, copy: label, hasLostChanges, failbackMs: oldCopy.failbackMs ?? undefined },
           wasAway ? '' : `it is ${label} on ${node}`,
         )),
-    ...advice,
+    ...step,
     // Several hosts may find the old copy in the same second.
     ...(wasAway ? { key: `${container} ${label} ${epoch} returned` } : {}),
   };

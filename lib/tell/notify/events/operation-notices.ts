@@ -8,9 +8,10 @@ import type { Arrival, Event } from '../../../model/events.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import type { Operation } from '../../../model/operation.ts';
 import { endingOf, type Ending } from '../../../model/step-names.ts';
+import { joinAdvice } from '../../../util/advice.ts';
 import type { KnownAbout } from '../facts/catalogue.ts';
 import { stepOf } from '../facts/items.ts';
-import { createNotice, splitOffStep, UP_DELAY_MS, type Notice, type Urgency } from '../facts/notices.ts';
+import { createNotice, UP_DELAY_MS, type Notice, type Urgency } from '../facts/notices.ts';
 
 /** Rebuilds an operation's notices from its journal. An uninterrupted run has already sent them. */
 export function noticesOfOperation(op: Operation): Notice[] {
@@ -33,7 +34,7 @@ export function noticesOfOperation(op: Operation): Notice[] {
             ...arrivalOf(op),
             backupAt: op.data.backupAt,
             status: op.status,
-            [INTERNAL]: { ...endingOf(op), followUp: repairs.join('; ') || undefined },
+            [INTERNAL]: { ...endingOf(op), followUp: joinAdvice(repairs, '; ') || undefined },
             text,
           },
           op.endedAt ?? op.createdAt,
@@ -80,36 +81,30 @@ function urgencyOfEnd({ status, [INTERNAL]: ending }: Ended): Urgency {
 const REPEAT_MOVE = 'repeat your command once the cause is gone';
 
 export function endedNotice(event: Ended, at: number): Notice | null {
-  const { operation, of, container, status, text, next, remedies } = event;
+  const { operation, of, container, status, text, next } = event;
   if (of !== 'failover' && of !== 'restart' && of !== 'start') return null;
   const { upForMs } = event[INTERNAL] ?? {};
   const topic = of === 'failover' ? 'failover' : 'restart';
   return {
     ...createNotice(at, topic, urgencyOfEnd(event), container, aboutEnd(event), ''),
-    ...(status === 'done' ? resultText(event) : { ...splitOffStep({ text, next }), ...setbackOf(event) }),
+    ...(status === 'done' ? resultText(event) : { text, ...setbackOf(event) }),
     key: `${operation} ended`,
     claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
     // The guest was checked before the backup of its copy, during which its node may have failed.
     ...(status === 'done' && upForMs !== undefined && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
     ...(status === 'cancelled' && aboutEnd(event).name === 'failover' ? { joins: 'return' } : {}),
     ...(status === 'cancelled' && event[INTERNAL]?.isPlanned === true ? { next: REPEAT_MOVE } : {}),
-    ...(next === undefined ? {} : { next, remedies }),
+    ...(next === undefined ? {} : { next }),
   };
 }
 
 /** What an operation that has not ended its outage means for the incident. */
-function setbackOf({
-  of,
-  status,
-  next,
-  remedies,
-  [INTERNAL]: ending,
-}: Ended): Pick<Notice, 'step' | 'isAnswer'> {
+function setbackOf({ of, status, next, [INTERNAL]: ending }: Ended): Pick<Notice, 'step' | 'isAnswer'> {
   // After an automatic attempt that did not succeed, the next poll retries or has an alert.
   const isRetried = ending?.isAutomatic === true && (ending.statusLabel ?? status) !== status;
   const asksNothing = status === 'cancelled' && (next === undefined || isRetried);
   return {
-    ...(asksNothing ? {} : { step: stepOf({ next, remedies }, of) }),
+    ...(asksNothing ? {} : { step: stepOf(next, of) }),
     ...(ending?.isAutomatic === true ? {} : { isAnswer: true }),
   };
 }
@@ -173,6 +168,6 @@ function aboutArrival({
 function resultText(result: Result): Pick<Notice, 'text' | 'next'> {
   const { followUp, warningSteps = [], notes = [result.text] } = result[INTERNAL] ?? {};
   const steps = [...warningSteps, ...(followUp === undefined ? [] : [followUp])];
-  const text = steps.reduce((rest, next) => splitOffStep({ text: rest, next }).text, notes.join('; '));
-  return steps.length === 0 ? { text } : { text, next: steps.join('; ') };
+  const text = notes.join('; ');
+  return steps.length === 0 ? { text } : { text, next: joinAdvice(steps, '; ') };
 }

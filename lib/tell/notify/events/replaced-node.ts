@@ -3,6 +3,9 @@
 import type { RunResult } from '../../../act/check-and-failover.ts';
 import { rejectedNodes, successionIn } from '../../../decide/nodes/replaced.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { toRun } from '../../../model/steps/steps.ts';
+import { advice } from '../../../util/advice.ts';
 import { listed } from '../../../util/text.ts';
 import { DAY_MS } from '../../../util/units.ts';
 import type { Alert } from '../facts/notices.ts';
@@ -13,7 +16,7 @@ export function replacedNodeAlerts(
 ): Alert[] {
   return Object.values(observation.clusters).flatMap((view): Alert[] => {
     const common = { key: `replaced ${view.cluster}`, container: null, reminderMs: DAY_MS } as const;
-    const next = 'run `proxwarden init`, which shows what it would change and asks first';
+    const next = advice`${toRun(proxwarden('init'))}, which shows what it would change and asks first`;
     const succession = successionIn(inventory, view);
     if (succession !== null) {
       const { old, node } = succession;

@@ -2,6 +2,9 @@
 
 import type { About } from '../../../model/about.ts';
 import type { ConditionKind } from '../../../model/conditions.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { toRun } from '../../../model/steps/steps.ts';
+import { advice, textOf, type Advice } from '../../../util/advice.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { counted, listed } from '../../../util/text.ts';
 import { formatMoment } from '../../../util/units.ts';
@@ -37,7 +40,7 @@ interface Facts extends Omit<About, 'guests' | 'name'> {
 interface Wording {
   readonly title: (facts: Facts) => string;
   /** The step for a notice that has none of its own. Without one, a warning or an alarm points to `status`. */
-  readonly todo?: (facts: Facts) => string | null;
+  readonly todo?: (facts: Facts) => Advice | null;
   /** What it costs, or what happens next: whole sentences. `each`: the facts of each guest. */
   readonly effect?: (facts: Facts, now: number, each: readonly About[]) => string | string[];
   /** The stored title is more exact, so the details begin with it. */
@@ -49,9 +52,9 @@ interface Wording {
 /** `over`: the title of the all-clear. Leave room for `RESOLVED`. */
 type Alarm = Wording & { readonly over: (facts: Facts) => string };
 
-export const SEE_STATUS = 'run `proxwarden status` for the next step';
+export const SEE_STATUS = advice`${toRun(proxwarden('status'))} for the next step`;
 const OF_DAILY_CHECK = {
-  todo: () => 'run `proxwarden doctor`, which shows the fix',
+  todo: () => advice`${toRun(proxwarden('doctor'))}, which shows the fix`,
   quotesTitle: true,
 } as const;
 /** For an operation that ProxWarden has begun during an outage, and that has not ended it. */
@@ -120,7 +123,7 @@ const ALARMS: Readonly<Record<ConditionKind, Alarm>> = {
   },
   sight: {
     title: ({ state }) => `ProxWarden ${state === 'past' ? 'could not' : 'cannot'} monitor your guests`,
-    todo: () => 'run `proxwarden doctor` to find the cause',
+    todo: () => advice`${toRun(proxwarden('doctor'))} to find the cause`,
     over: ({ state }) => `ProxWarden is ${state === 'resolved' ? 'working normally' : 'monitoring again'}`,
   },
   stalled: {
@@ -221,7 +224,7 @@ const CAUSES = {
     title: (facts) => `${facts.name} was shut down${withGuests(facts)}`,
     effect: ({ name, others }, now, each) => [
       failoverCost(each, now, others),
-      `Before a reboot or shutdown, run \`proxwarden maintenance --node ${name} --for 9h\` to avoid this alert.`,
+      `Before a reboot or shutdown, run ${textOf(proxwarden('maintenance', [], { node: name, for: '9h' }))} to avoid this alert.`,
     ],
   },
   'sick-node': { title: (facts) => `${are(facts)} down because of ${facts.name}` },
@@ -298,7 +301,7 @@ const EVENTS = {
   },
   unverified: {
     title: (facts) => `${are(facts)} running${onNode(facts)}, not verified`,
-    todo: () => 'run `proxwarden check` to see which check does not pass',
+    todo: () => advice`${toRun(proxwarden('check'))} to see which check does not pass`,
     effect: (facts, now, each) => (facts.to === undefined ? '' : arrival(facts, now, each)),
   },
   'failed-back': {
@@ -423,16 +426,16 @@ export function titleOf(about: About, room = TITLE_MAX): string | undefined {
 }
 
 /** The step for a warning or an alarm that names none; null: ProxWarden handles it. */
-export function defaultStep(about: About | undefined): string | null {
+export function defaultStep(about: About | undefined): Advice | null {
   const todo = about?.state === undefined ? getOwn(WORDINGS, about?.kind ?? '')?.todo : undefined;
   return about === undefined || todo === undefined ? SEE_STATUS : todo(factsOf(about));
 }
 
 /** The step for a notice that names no command anywhere. */
-export function lastResort(about: About | undefined): string {
+export function lastResort(about: About | undefined): Advice {
   const [guest, second] = about?.guests ?? [];
   return about?.kind === 'failed' && guest !== undefined && second === undefined
-    ? `fix the cause, which \`proxwarden history ${guest}\` shows; if ${guest} stays down, run \`proxwarden failover ${guest}\``
+    ? advice`fix the cause, which ${proxwarden('history', guest)} shows; if ${guest} stays down, run ${proxwarden('failover', guest)}`
     : SEE_STATUS;
 }
 

@@ -1,11 +1,11 @@
 /** Describes alerts and notices as `items`, so that programs need not read sentences. Pure. */
 
-import { isDangerousCommand } from '../../../decide/remedies/dangerous-command.ts';
 import { conditionOf } from '../../../model/conditions.ts';
-import type { Claim, Item, PlainCommand } from '../../../model/items.ts';
+import type { Claim, Item } from '../../../model/items.ts';
 import type { OwnerStep } from '../../../model/owner-step.ts';
-import type { Remedy } from '../../../model/remedy.ts';
 import type { Need } from '../../../model/state/need.ts';
+import { remediesOf, subjectsOf } from '../../../model/steps/remedy.ts';
+import { commandOf, stepsOf, type Advice, type Step } from '../../../util/advice.ts';
 import { redact } from '../../../util/redact.ts';
 
 /** The alert's own condition, followed by the outages that it reports while it lasts. */
@@ -28,39 +28,25 @@ export function claimsOf(
   return [own, ...outages];
 }
 
-interface Advised {
-  readonly text: string;
-  readonly next?: string | undefined;
-  readonly remedies?: readonly Remedy[] | undefined;
-}
-
 /** The advice belongs to the first claim. */
-export function itemsOf(claims: readonly Claim[], { text, next = '', remedies = [] }: Advised): Item[] {
-  const plain = commandsIn(`${text} ${next}`).filter(
-    ({ command }) => !isDangerousCommand(command) && !remedies.some((remedy) => remedy.command === command),
-  );
-  return claims.map((claim, index) => ({ ...claim, remedies: index === 0 ? [...remedies, ...plain] : [] }));
+export function itemsOf(claims: readonly Claim[], next: Advice | undefined): Item[] {
+  return claims.map((claim, index) => ({ ...claim, remedies: index === 0 ? remediesOf(next) : [] }));
 }
-
-/** The options whose values name what a command acts on. The others, such as a tolerated loss, change with time. */
-const OPTION_VALUE = /(--(?!node |to )[\w-]+) [^-\s]\S*/g;
 
 /**
  * A step is identified by its commands, or without any by its `cause`, and by the nodes and other subjects that it is about. `failedNode`:
  * the one that is down.
  */
 export function stepOf(
-  { next = '', remedies = [] }: Omit<Advised, 'text'>,
+  next: Advice | undefined,
   cause: string,
   {
     subjects = [],
     failedNode,
   }: { readonly subjects?: readonly string[]; readonly failedNode?: string | undefined } = {},
 ): OwnerStep {
-  const commands = commandsIn(next).map(
-    ({ command, runOn = '' }) => `${command.replaceAll(OPTION_VALUE, '$1')}@${runOn}`,
-  );
-  const places = new Set([failedNode ?? [], subjects, remedies.map(({ subject }) => subject)].flat());
+  const commands = stepsOf(next).flatMap((step) => ('byHand' in step ? [] : identityOf(step)));
+  const places = new Set([failedNode ?? [], subjects, subjectsOf(next)].flat());
   return {
     cause,
     parts: [...(commands.length > 0 ? commands : [cause]), ...places].map((part) => redact(part)),
@@ -69,13 +55,10 @@ export function stepOf(
   };
 }
 
-/** Messages put commands in backticks, as they do with single words and YAML. */
-export function commandsIn(text: string): PlainCommand[] {
-  return [
-    ...text.matchAll(
-      /`([^`]+)`(?: on (?!(?:the|that|this|its?|an?|any|each|both|one|all|another)\b(?!-))([\w-]+))?/g,
-    ),
-  ].flatMap(([, command = '', runOn]) =>
-    /^[a-z][\w-]* /.test(command) ? { kind: 'run', command, ...(runOn === undefined ? {} : { runOn }) } : [],
+/** Only two options name what a command acts on. The values of the others, such as a tolerated loss, change with time. */
+function identityOf(step: Step): string {
+  const flags = Object.entries('flags' in step ? step.flags : {}).map(
+    ([name, values]) => [name, name === 'node' || name === 'to' ? values : []] as const,
   );
+  return `${commandOf({ ...step, flags: Object.fromEntries(flags) })}@${step.runOn?.nodes.join() ?? ''}`;
 }

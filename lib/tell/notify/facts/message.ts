@@ -2,6 +2,8 @@
 
 import { nodeOfHost, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Item } from '../../../model/items.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { textOf, type Step } from '../../../util/advice.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import type { Notice } from './notices.ts';
@@ -14,6 +16,8 @@ export interface Message {
   readonly containers: readonly string[];
   /** Oldest first. The questions of the buttons have none, since they go only to ntfy. */
   readonly items?: readonly Item[];
+  /** The steps that `text` shows. */
+  readonly steps?: readonly Step[];
   /** Epoch ms of the newest notice. */
   readonly at: number;
   /** The status page that the message links to. */
@@ -34,7 +38,7 @@ export interface Button {
 export function testMessage(at: number): Message {
   return {
     title: 'Test notification from ProxWarden',
-    text: 'Sent by `proxwarden notify test`. No action is required.',
+    text: `Sent by ${textOf(proxwarden('notify test'))}. No action is required.`,
     topic: 'test',
     urgency: 'info',
     containers: [],
@@ -46,12 +50,11 @@ export function testMessage(at: number): Message {
 /** Names the host for the commands in a message, because its reader may have several machines. */
 export function withHost(message: Message, host: string, runsOnAllNodes = false): Message {
   // In a mutual pair, and without quorum, some commands name their node.
-  if (!/`proxwarden [^`]*`(?! on )/.test(message.text)) return message;
+  const { steps = [] } = message;
+  if (!steps.some((step) => 'action' in step && step.runOn === undefined)) return message;
   if (!runsOnAllNodes) return { ...message, text: `${message.text}\nRun proxwarden on ${host}.` };
-  const subjects = (message.items ?? []).flatMap(({ remedies }) =>
-    remedies.flatMap((remedy) =>
-      remedy.kind === 'power-off' || remedy.kind === 'fail-over' ? remedy.subject : [],
-    ),
+  const subjects = steps.flatMap(({ harm, subject = [] }) =>
+    harm === 'power-off' || harm === 'fail-over' ? subject : [],
   );
   const failed = [...new Set(subjects.map((subject) => parseNodeKey(subject).node))];
   // A step that powers off the sender is about the nodes that still run, and the others are off.

@@ -6,9 +6,10 @@ import { conditionOf, type ConditionKey } from '../../../model/conditions.ts';
 import type { Topic } from '../../../model/inventory/notify.ts';
 import { Claim } from '../../../model/items.ts';
 import { OwnerStep } from '../../../model/owner-step.ts';
-import { StoredRemedies } from '../../../model/remedy.ts';
 import type { Need } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
+import { StoredAdvice } from '../../../model/steps/stored.ts';
+import { advice, type Advice, type Step } from '../../../util/advice.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
 import { titleOf, type KnownAbout } from './catalogue.ts';
 import { claimsOf } from './items.ts';
@@ -33,9 +34,8 @@ export const Notice = z.object({
   /** Further details; may be empty. */
   text: z.string(),
   /** The operator's next step. */
-  next: z.string().optional(),
-  /** The dangerous steps in `text` and `next`. */
-  remedies: StoredRemedies,
+  next: StoredAdvice.optional(),
+
   /** Set if the step is about an outage. */
   step: OwnerStep.optional(),
   /** It reports what the owner has done, which uses up the earlier steps of an outage. */
@@ -63,18 +63,6 @@ export const HOLD_MS = 20 * MINUTE_MS;
 
 export type Urgency = Notice['urgency'];
 
-/** For a text that contains its step, as the terminal shows it. A message has the step on a line of its own. */
-export function splitOffStep({ text, next }: Pick<Notice, 'text' | 'next'>): { text: string; next?: string } {
-  if (next === undefined) return { text };
-  const step = next.replace(/\.$/, '');
-  const start = text.indexOf(step);
-  if (start === -1) return { text, next };
-  return {
-    text: `${text.slice(0, start).replace(/[;.,]? (→ )?$/, '')}${text.slice(start + step.length)}`,
-    next,
-  };
-}
-
 /**
  * The key in `needs` of an alert or its all-clear. Their own keys are `KEY TIME` and `KEY over SINCE`; 0.11.0 has queued some
  * with `newer`.
@@ -86,7 +74,7 @@ export function needKeyOf({ topic, key, at }: Notice): string | undefined {
 
 /** An alert with the current content of its condition. */
 export function withNeed(notice: Notice, need: Need): Notice {
-  const { text, next, remedies, step, parts } = need;
+  const { text, next, step, parts } = need;
   // The failure of an operation says more than that the guest is down.
   const { title, about } = notice.about?.kind === 'failed' && need.about?.kind === 'down' ? notice : need;
   return {
@@ -96,7 +84,6 @@ export function withNeed(notice: Notice, need: Need): Notice {
     about: about && { ...about, since: notice.about?.since },
     text,
     next,
-    remedies,
     step,
     action: parts?.includes(notice.action?.place ?? '') === true ? notice.action : undefined,
     claims: claimsOf(
@@ -124,8 +111,8 @@ export function nodeIn(about: About | undefined): string {
   return about?.name?.split('/').at(-1) ?? '';
 }
 
-export function failbackAdvice(guest: string): string {
-  return `when some downtime suits you, run \`proxwarden failback ${guest}\` to move back`;
+export function failbackAdvice(failback: Step): Advice {
+  return advice`when some downtime suits you, run ${failback} to move back`;
 }
 
 /** `what`: the facts, or a title that is worded elsewhere. */
@@ -163,11 +150,11 @@ export function wordedAlert({ key, container, title, about }: Alert): Pick<Notic
   return { ...words, title: title ?? words.title };
 }
 
-export interface AlertContent extends Pick<Notice, 'follows' | 'joins' | 'remedies' | 'step'> {
+export interface AlertContent extends Pick<Notice, 'follows' | 'joins' | 'step'> {
   readonly container: string | null;
   readonly text: string;
   /** The operator's next step. */
-  readonly next?: string;
+  readonly next?: Advice | undefined;
   readonly replacesDown?: true;
   readonly action?: Notice['action'];
 }

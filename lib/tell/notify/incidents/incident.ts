@@ -5,6 +5,7 @@ import { conditionOf, kindOf } from '../../../model/conditions.ts';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import { OwnerStep } from '../../../model/owner-step.ts';
 import type { State } from '../../../model/state/state.ts';
+import { StoredAdvice } from '../../../model/steps/stored.ts';
 import { getOwn } from '../../../util/lists.ts';
 import type { Kind } from '../facts/catalogue.ts';
 import { needKeyOf, Notice } from '../facts/notices.ts';
@@ -15,8 +16,8 @@ const Sent = z.object({
   at: z.number(),
   /** Absent: it has asked for nothing. */
   step: OwnerStep.optional(),
-  /** The text of a harmless step, which is repeated during a retry, when no notice has it. */
-  next: z.string().optional(),
+  /** A harmless step, which is repeated during a retry, when no notice has it. */
+  next: StoredAdvice.optional(),
   /** Without a step: until when it holds (invariant 17). */
   until: z.number().optional(),
   /** The last message about something else that has asked for a step, and the failed node of that step. */

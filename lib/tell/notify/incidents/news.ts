@@ -3,6 +3,7 @@
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import { asksNothingNew, idOf } from '../../../model/owner-step.ts';
 import { sentOf } from '../../../model/state/need.ts';
+import { isHarmful } from '../../../model/steps/remedy.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { claimsOf } from '../facts/items.ts';
 import { asOf, createNotice, HOLD_MS, needKeyOf, withNeed, type Notice } from '../facts/notices.ts';
@@ -128,7 +129,7 @@ export function buriedSteps(
       return last?.next !== undefined && stillApplies(last, comparison)
         ? [{ ...stillDown(guest, '', now), step: last.step, next: last.next }]
         : [];
-    const { step, next, remedies, text } = asking;
+    const { step, next, text } = asking;
     // The return of the node, or its failover, has answered the question.
     if (step.node !== undefined && (hasNodeReturned || (operation ?? dueAt) !== undefined)) return [];
     const key = needKeyOf(asking);
@@ -139,7 +140,7 @@ export function buriedSteps(
     if (isNews && !standing.isPaused) return [notice];
     return [
       {
-        ...(key === undefined ? { ...stillDown(guest, text, now), step, next, remedies } : notice),
+        ...(key === undefined ? { ...stillDown(guest, text, now), step, next } : notice),
         urgency: 'warning',
       },
     ];
@@ -207,7 +208,7 @@ export function recordMessage(
       continue;
     }
     const given = last === undefined || isAfter(standing.answeredAt, last.at) ? [] : last.given;
-    const { step, next, remedies = [], about } = notice ?? {};
+    const { step, next, about } = notice ?? {};
     const id = idOf(step) ?? '';
     incident.sent[target.name] =
       step === undefined
@@ -215,7 +216,7 @@ export function recordMessage(
         : {
             at: now,
             step,
-            next: remedies.length === 0 ? next : undefined,
+            next: isHarmful(next) ? undefined : next,
             given: id === given.at(-1) ? given : [...given, id].slice(-GIVEN_MAX),
           };
   }

@@ -5,6 +5,8 @@ import { measuredIntervalMs } from '../../../decide/health/poll-rate.ts';
 import { kindOf } from '../../../model/conditions.ts';
 import { inheritSent, sentOf } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { advice } from '../../../util/advice.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { DAY_MS, formatDuration, formatMoment, formatSince } from '../../../util/units.ts';
 import { claimsOf } from '../facts/items.ts';
@@ -170,7 +172,7 @@ export function noticeOfGap(runs: readonly number[]): Notice[] {
   const gapMs = now - before;
   const usualMs = measuredIntervalMs(runs);
   if (gapMs < DAY_MS || (usualMs !== null && gapMs < 2 * usualMs)) return [];
-  const next = 'unless the gap was planned, find its cause with `proxwarden doctor`';
+  const next = advice`unless the gap was planned, find its cause with ${proxwarden('doctor')}`;
   const text = `no guest was monitored or protected for ${formatDuration(gapMs)}, between ${formatMoment(before, now)} and now`;
   return [{ ...createNotice(now, 'needs-person', 'warning', null, { kind: 'gap' }, text), next }];
 }

@@ -4,6 +4,8 @@ import { isAboutMissingNode } from '../../../decide/nodes/recheck-after-return.t
 import { conditionOf, kindOf, type Condition, type ConditionKind } from '../../../model/conditions.ts';
 import { sentOf, type Need } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
+import { proxwarden } from '../../../model/steps/actions.ts';
+import { onNode, shellStep, toRun } from '../../../model/steps/steps.ts';
 import { listed } from '../../../util/text.ts';
 import { riskOf, type KnownAbout } from '../facts/catalogue.ts';
 import {
@@ -108,7 +110,10 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
           : {},
     jobs: () => ({ about: { endedBy } }),
     off: () => {
-      const advice = present.hasGuestsAway?.(name) === true ? { next: failbackAdvice(`--node ${name}`) } : {};
+      const advice =
+        present.hasGuestsAway?.(name) === true
+          ? { next: failbackAdvice(proxwarden('failback', [], { node: name })) }
+          : {};
       return isUp ? { ...nodeIsBack(name, need), ...advice } : {};
     },
     reset: () => (isUp ? nodeIsBack(name, need) : null),
@@ -176,7 +181,7 @@ function monitoringResumed(need: Need, present: Present): Ending {
     return {
       ...monitoring,
       text: `the API of ${listed(silentNodes)} does not respond`,
-      next: `run \`systemctl restart pveproxy pvedaemon\` on ${listed(silentNodes)}`,
+      next: toRun(onNode(silentNodes, shellStep('systemctl restart pveproxy pvedaemon', 'none'))),
     };
   // The last of two nodes has regained quorum for a failover, and the other one is still down.
   if ((offlineNodes.length > 0 || !hasNodeReturned) && movedSince(need, present).length > 0)

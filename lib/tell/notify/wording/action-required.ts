@@ -8,9 +8,11 @@ import { conditionOf, kindOf } from '../../../model/conditions.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import type { Claim, Item } from '../../../model/items.ts';
-import type { Remedy } from '../../../model/remedy.ts';
 import type { Need } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
+import { isAction } from '../../../model/steps/actions.ts';
+import { isHarmful } from '../../../model/steps/remedy.ts';
+import { joinAdvice, stepsOf, textOf, type Advice } from '../../../util/advice.ts';
 import { oneLine } from '../../../util/text.ts';
 import {
   groupDetails,
@@ -34,7 +36,6 @@ import { withOutlook } from './outlook.ts';
 export type RequiredAction = GuestMessage & {
   readonly since: number;
   readonly [INTERNAL]?: readonly Claim[];
-  readonly remedies?: readonly Remedy[];
 };
 
 /**
@@ -83,10 +84,7 @@ export function requiredActions(
     return isEndedByReturn(key, { ahead, returned, silent }) || (key === 'sight' && moved.length > 0);
   };
   const others = Object.entries(needs).flatMap(
-    ([
-      key,
-      { since, container, title, text, next, remedies, dormant, isUnknown, parts, about },
-    ]): RequiredAction[] =>
+    ([key, { since, container, title, text, next, dormant, isUnknown, parts, about }]): RequiredAction[] =>
       conditionOf(key)?.inStatus === 'top' &&
       dormant !== true &&
       !hasEnded(key, container, about?.guests) &&
@@ -99,7 +97,7 @@ export function requiredActions(
               title,
               text,
               ...(next === undefined ? {} : { next }),
-              ...(remedies === undefined ? {} : { remedies }),
+
               [INTERNAL]: claimsOf({ key, parts, about }, isUnknown === true ? 'unknown' : 'present'),
             },
           ]
@@ -121,7 +119,7 @@ function isAboutFailedNode(need: Need | undefined): boolean {
 export function withWaysBack(
   needs: readonly RequiredAction[],
   { containers }: State,
-  ways: Iterable<readonly [guest: string, advice: string]>,
+  ways: Iterable<readonly [guest: string, advice: Advice]>,
   only?: ReadonlySet<string>,
 ): RequiredAction[] {
   const selected = [...ways].filter(([name]) => only?.has(name) ?? true);
@@ -162,11 +160,11 @@ export function withOpenSteps(
 
 /** The failover from a node also confirms that it is off, so a message needs no second command for that. */
 function withFailoverStep(notice: Notice, _: number, all: readonly Notice[]): Notice {
-  const failover = all.find(({ remedies }) =>
-    remedies?.some(({ kind, subject }) => kind === 'fail-over' && subject === notice.action?.place),
+  const failover = all.find(({ next }) =>
+    stepsOf(next).some(({ harm, subject }) => harm === 'fail-over' && subject === notice.action?.place),
   );
   return notice.about?.kind === 'awaits-confirmation' && failover !== undefined
-    ? { ...notice, next: failover.next, remedies: failover.remedies }
+    ? { ...notice, next: failover.next }
     : notice;
 }
 
@@ -195,8 +193,7 @@ function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[] {
       (kind === 'sight' && [...(about?.guests ?? []), ...parts].some((name) => busy.has(name)));
     if (toldAt === null || dormant === true || !isListed || isOutdated) return [];
     // A dangerous step, a choice or the way out of an outage is safe only beside its reasons.
-    const isHarmless =
-      need.remedies === undefined && need.step === undefined && !hasOpenChoice(state, container);
+    const isHarmless = !isHarmful(next) && need.step === undefined && !hasOpenChoice(state, container);
     return { ...need, ...(about && worded(container, about)), next: isHarmless ? next : undefined };
   });
   return groupMessages(sent).map((group) => ({ title: groupHeadline(group), next: nextSteps(group.all)[0] }));
@@ -251,21 +248,25 @@ export function failedRunActions({
 function isAcknowledged(
   guests: State['containers'],
   guest: string | null,
-  next: string | undefined,
+  next: Advice | undefined,
 ): boolean {
   return (
-    guest !== null && guests[guest]?.error === null && next?.includes(`\`proxwarden ack ${guest}\``) === true
+    guest !== null &&
+    guests[guest]?.error === null &&
+    stepsOf(next).some((step) => isAction(step, 'ack') && step.harm === 'none')
   );
 }
 
 export function requiredActionItems(waiting: readonly RequiredAction[]): Item[] {
-  return waiting.flatMap((action) => itemsOf(action[INTERNAL] ?? [], action));
+  return waiting.flatMap((action) => itemsOf(action[INTERNAL] ?? [], action.next));
 }
 
 /** One line per group: `HEADLINE: REASONS → NEXT STEP`. */
 export function requiredActionTexts(waiting: readonly RequiredAction[]): string[] {
   return groupMessages(waiting).map((group) =>
-    oneLine(`${groupHeadline(group)}: ${[reasonsOf(group).join('; '), ...nextSteps(group.all)].join(' → ')}`),
+    oneLine(
+      `${groupHeadline(group)}: ${textOf(joinAdvice([reasonsOf(group).join('; '), ...nextSteps(group.all)], ' → '))}`,
+    ),
   );
 }
 

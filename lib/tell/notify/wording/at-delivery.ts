@@ -6,6 +6,7 @@ import { nodeKey, parseNodeKey } from '../../../model/cluster/node-key.ts';
 import { kindOf } from '../../../model/conditions.ts';
 import type { Claim } from '../../../model/items.ts';
 import { isLater } from '../../../model/state/clock-skew.ts';
+import { subjectsOf } from '../../../model/steps/remedy.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
@@ -96,7 +97,7 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
 function withoutAdvice(notice: Notice): Notice {
   const {
     next: _next,
-    remedies: _remedies,
+
     action: _action,
     replacesDown: _replacesDown,
     step: _step,
@@ -111,13 +112,10 @@ function withoutAdvice(notice: Notice): Notice {
 }
 
 /** The report of a cancelled failover advises how to continue without a node, which may have returned since. */
-function isOvertakenByReturn(
-  { about, joins, container, remedies = [], at }: Notice,
-  { state }: Progress,
-): boolean {
+function isOvertakenByReturn({ about, joins, container, next, at }: Notice, { state }: Progress): boolean {
   if (joins !== 'return' || (about?.kind !== 'cancelled' && about?.kind !== 'request')) return false;
   const current = getOwn(state.containers, container ?? '')?.current;
-  const places = [...remedies.map(({ subject }) => subject), ...(current == null ? [] : [nodeKey(current)])];
+  const places = [...subjectsOf(next), ...(current == null ? [] : [nodeKey(current)])];
   // The return may also be what has cancelled it.
   return places.some((place) =>
     isAfter(getOwn(state.lastSeenOnline, place), Object.hasOwn(state.silent, place) ? at : at - MINUTE_MS),

@@ -5,8 +5,9 @@
 
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Item } from '../../../model/items.ts';
+import { stepsOf, textOf, type Advice } from '../../../util/advice.ts';
 import { groupBy } from '../../../util/lists.ts';
-import { capitalize, listed } from '../../../util/text.ts';
+import { capitalize, listed, plainText } from '../../../util/text.ts';
 import { formatMoment, formatSince, formatSpan } from '../../../util/units.ts';
 import { reasonsOf } from '../../progress/group-messages.ts';
 import { effectOf, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf, type Kind } from '../facts/catalogue.ts';
@@ -29,6 +30,7 @@ const OUTAGES = new Set<string | undefined>([
   'awaits-confirmation',
 ] satisfies Kind[]);
 const GUESTS_MAX = 30;
+const STEP_MAX = 2000;
 /** The title of a further event need not fit a lock screen. */
 const ALSO_MAX = 80;
 
@@ -36,7 +38,7 @@ const ALSO_MAX = 80;
 export interface OpenAlert {
   readonly title: string;
   /** Its step, unless that is dangerous without the rest of the alert. */
-  readonly next?: string | undefined;
+  readonly next?: Advice | undefined;
 }
 
 /**
@@ -66,6 +68,7 @@ export function composeMessage(
   const start =
     asking === undefined ? [noStepLine(isInHand ? [] : open)] : askingLines(asking, lead, now, shared);
   const asksNothing = asking === undefined && (isInHand || open.length === 0);
+  const quoted = asking === undefined && !asksNothing ? [open[0]?.next ?? SEE_STATUS] : [];
   // The guests that are still to come qualify that.
   if (asksNothing && lead.about?.pending !== undefined) start[0] += ` ${body.shift() ?? ''}`;
   return {
@@ -88,14 +91,15 @@ export function composeMessage(
         ? noticeItems(notice, undefined).map((item) => ({ ...item, remedies: [] }))
         : noticeItems(notice, sections.find((section) => section.first === notice)?.steps[0]),
     ),
+    steps: [...current.flatMap(({ steps }) => steps), ...quoted].flatMap(stepsOf),
     at: Math.max(...shown.map((notice) => notice.at)),
   };
 }
 
 /** `step`: that of its section, which may come from the catalogue. */
-function noticeItems(notice: Notice, step: string | undefined): Item[] {
+function noticeItems(notice: Notice, step: Advice | undefined): Item[] {
   const { claims, topic, container, next = step } = notice;
-  return itemsOf(claims ?? [{ condition: topic, subject: container, state: 'event' }], { ...notice, next });
+  return itemsOf(claims ?? [{ condition: topic, subject: container, state: 'event' }], next);
 }
 
 function headline({ about, first }: Section, room: number): string {
@@ -148,12 +152,14 @@ function askingLines(asking: Section, lead: Section, now: number, shared: string
   const title = headline(asking, ALSO_MAX);
   const [first = '', ...more] = asking.steps;
   const body = asking === lead ? [] : bodyOf(asking, title, now);
-  return [`→ ${title}: ${sentence(first)}`, ...indented([...stepLines(more, asking), ...body])];
+  return [`→ ${title}: ${sentence(plainStep(first))}`, ...indented([...stepLines(more, asking), ...body])];
 }
 
 function alsoLines(section: Section, asking: Section | undefined, now: number): string[] {
   const title = headline(section, ALSO_MAX);
-  const steps = section.steps.filter((step) => asking?.steps.includes(step) !== true);
+  const steps = section.steps.filter(
+    (step) => asking?.steps.some((other) => textOf(other) === textOf(step)) !== true,
+  );
   return [
     `Also: ${formatMoment(timeOf(section.first), now)} ${title}`,
     ...indented([...stepLines(steps, section), ...bodyOf(section, title, now)]),
@@ -168,8 +174,13 @@ function sentence(text: string): string {
   return text.endsWith('.') ? text : `${text}.`;
 }
 
-function stepLines(steps: readonly string[], { about }: Section): string[] {
-  return steps.map((step) => {
+/** Its words may quote an error. */
+function plainStep(step: Advice): string {
+  return plainText(textOf(step), STEP_MAX);
+}
+
+function stepLines(steps: readonly Advice[], { about }: Section): string[] {
+  return steps.map(plainStep).map((step) => {
     // Names and URLs keep their case.
     const [word = ''] = step.split(/[ ,;]|: /);
     const isName = !/^[a-z]+$/.test(word) || about?.guests?.includes(word) === true;
@@ -180,7 +191,7 @@ function stepLines(steps: readonly string[], { about }: Section): string[] {
 function noStepLine([first, ...more]: readonly OpenAlert[]): string {
   if (first === undefined) return NOTHING_TO_DO;
   const { title, next = SEE_STATUS } = first;
-  return `→ Still open${more.length === 0 ? '' : ` (1 of ${more.length + 1})`}: ${title}; ${next.replace(/\.$/, '')}.`;
+  return `→ Still open${more.length === 0 ? '' : ` (1 of ${more.length + 1})`}: ${title}; ${plainStep(next).replace(/\.$/, '')}.`;
 }
 
 /** What the event costs, and then only what its title and steps lack. `label` starts the details. */
@@ -192,7 +203,9 @@ function bodyOf(section: Section, title: string, now: number, label = ''): strin
     ...(since === undefined ? [] : [`Open for ${formatSince(since, now)}.`]),
   ];
   const details = detailsOf(section, title).map((line, index) => (index === 0 ? `${label}${line}` : line));
-  const words = new Set([title, ...steps, ...effect, ...details].join(' ').match(/[\w-]+(\.[\w-]+)*/g));
+  const words = new Set(
+    [title, ...steps.map(plainStep), ...effect, ...details].join(' ').match(/[\w-]+(\.[\w-]+)*/g),
+  );
   const guests = [...(about?.guests ?? []), ...(about?.others ?? [])];
   const unnamed = guests.every((guest) => words.has(guest)) ? [] : [`Guests: ${listed(guests, GUESTS_MAX)}.`];
   return [...effect, ...unnamed, ...details];

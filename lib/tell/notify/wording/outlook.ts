@@ -7,6 +7,7 @@ import type { About } from '../../../model/about.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { Decision } from '../../../model/decision.ts';
 import { INTERNAL } from '../../../model/internal.ts';
+import { advice, joinAdvice } from '../../../util/advice.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import type { Kind } from '../facts/catalogue.ts';
@@ -84,8 +85,8 @@ function withSkippedGuests(notice: Notice, { state: { containers, silent }, gues
   );
   if (names.length === 0) return notice;
   const were = names.length === 1 ? 'was' : 'were';
-  const step = `the failover has skipped ${listed(names)}, which ${were} stopped before ${node} failed; ${startElsewhereAdvice(...names)}`;
-  return { ...notice, next: [notice.next ?? [], step].flat().join('; ') };
+  const step = advice`the failover has skipped ${listed(names)}, which ${were} stopped before ${node} failed; ${startElsewhereAdvice(...names)}`;
+  return { ...notice, next: joinAdvice([notice.next ?? [], step].flat(), '; ') };
 }
 
 function withRecovery(notice: Notice, { state, running, decisions }: Progress): Notice {

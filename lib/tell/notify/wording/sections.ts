@@ -1,10 +1,11 @@
 /** Groups the notices of a message by event, and chooses the event that leads it. Pure. */
 
 import type { About } from '../../../model/about.ts';
+import type { Advice } from '../../../util/advice.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import { HOUR_MS } from '../../../util/units.ts';
-import { nextSteps } from '../../progress/group-messages.ts';
+import { joinLastSteps, nextSteps } from '../../progress/group-messages.ts';
 import {
   defaultStep,
   isKnown,
@@ -14,11 +15,9 @@ import {
   SEE_STATUS,
   titleOf,
 } from '../facts/catalogue.ts';
-import { commandsIn } from '../facts/items.ts';
 import { nodeIn, type Notice } from '../facts/notices.ts';
 import { eventOf } from '../queue/bundling.ts';
 
-const STEP_MAX = 200;
 const RECOVERIES = new Set<string | undefined>(['up', 'up-again', 'failed-back', 'node-back']);
 const SETBACKS = new Set<string | undefined>(['cancelled', 'no-help', 'failed', 'request']);
 /** An alert of these kinds says why its guest is down, so its message needs no other notice of that. */
@@ -41,7 +40,7 @@ export interface Section {
   readonly about: About | undefined;
   /** The newest facts of each guest. */
   readonly each: readonly About[];
-  readonly steps: readonly string[];
+  readonly steps: readonly Advice[];
   readonly hasEnded: boolean;
 }
 
@@ -183,35 +182,11 @@ function sectionOf(notices: readonly Notice[], all: readonly Notice[]): Section[
   });
   const common = { notices, first, about, each, hasEnded: hasEnded(first, all) };
   if (common.hasEnded) return [{ ...common, about: about && { ...about, state: 'past' }, steps: [] }];
-  const steps = withSharedWords(nextSteps(notices));
+  const steps = joinLastSteps(nextSteps(notices));
   const fallback = steps.length > 0 || first.urgency === 'info' ? null : defaultStep(about);
   if (fallback !== SEE_STATUS) return [{ ...common, steps: fallback === null ? steps : [fallback] }];
   // `status` would only repeat what this message advises.
-  const advised = notices.map((notice) => ({ ...notice, ...withAdviceFirst(notice.text) }));
-  if (advised.some(({ next }) => next !== undefined)) return sectionOf(advised, all);
   return [{ ...common, steps: all.some(({ next }) => next !== undefined) ? [] : [lastResort(common.about)] }];
-}
-
-/** Joins the steps that differ only in their last command, as those of guests with different backups do. */
-function withSharedWords(steps: readonly string[]): string[] {
-  const wordsOf = (step: string): string => /^(.*\brun )`proxwarden [^`]+`$/s.exec(step)?.[1] ?? step;
-  return [...groupBy(steps, wordsOf)].flatMap(([words, all]) =>
-    all.length === 1
-      ? all
-      : `${words}${listed(
-          all.map((step) => step.slice(words.length)),
-          Infinity,
-        )}`,
-  );
-}
-
-/** For a text that has a command, but no separate step. A short one is the step, because that keeps its subject. */
-function withAdviceFirst(text: string): Pick<Notice, 'text' | 'next'> {
-  const clauses = text.length <= STEP_MAX ? [text] : text.split('; ');
-  const start = clauses.findIndex((clause) => commandsIn(clause).length > 0);
-  return start === -1
-    ? { text }
-    : { text: clauses.slice(0, start).join('; '), next: clauses.slice(start).join('; ') };
 }
 
 function mergedAbout(notices: readonly Notice[]): About | undefined {

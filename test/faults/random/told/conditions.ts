@@ -1,7 +1,6 @@
 /** What each condition in `items` means in the lab. The rules reject one that is missing here. */
 
-import type { Item } from '../../../../lib/model/items.ts';
-import { ABSENT, has, nameOf, notifications, type Told, type Trace, type Truth } from './trace.ts';
+import { ABSENT, has, nameOf, notifications, type Item, type Told, type Trace, type Truth } from './trace.ts';
 
 type Test = (truth: Truth, subject: string) => boolean;
 

@@ -1,6 +1,5 @@
 /** Judges the words that the phone shows, which may contradict the `items` beside them. Pure. */
 
-import type { Item } from '../../../../lib/model/items.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../../lib/util/units.ts';
 import { nodesAdvised } from '../../../support/harness/advice-rule.ts';
 import { isAlarm, meaningOf, openAlarms } from './conditions.ts';
@@ -18,6 +17,7 @@ import {
   notifications,
   TICK_MS,
   type Found,
+  type Item,
   type Told,
   type Trace,
   type Truth,

@@ -6,6 +6,7 @@ import { backUpNow } from '../../../../lib/act/backup/manual-backup.ts';
 import { restoreManually } from '../../../../lib/act/copy/restore/manual-restore.ts';
 import { executeOperation, takeOverOperation } from '../../../../lib/act/failover/execute.ts';
 import type { Operation } from '../../../../lib/model/operation.ts';
+import { textOf } from '../../../../lib/util/advice.ts';
 import { FailedError, PveError } from '../../../../lib/util/errors.ts';
 import { backupOf } from '../../../support/decide/parts.ts';
 import { BACKUP } from '../cluster.ts';
@@ -108,7 +109,7 @@ test('a backup task that cannot be stopped continues, and the next run waits for
   assert.ok(error instanceof FailedError);
   assert.match(error.message, /was interrupted; the vzdump of CT 101 on pve1 is still running$/);
   assert.match(
-    error.hint ?? '',
+    textOf(error.hint ?? ''),
     /waits for the task to finish; to stop it, run `pvesh delete '\/nodes\/pve1\/tasks\/UPID:pve1:/,
   );
   assert.equal(op.status, 'running');

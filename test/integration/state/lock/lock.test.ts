@@ -15,6 +15,7 @@ import { before, describe, test } from 'node:test';
 import { withLock, withLockSync } from '../../../../lib/state/lock/lock.ts';
 import { thisProcess, type Owner } from '../../../../lib/state/lock/owner.ts';
 import { highestTicket, createTicket, ticketPath } from '../../../../lib/state/lock/tickets.ts';
+import { textOf } from '../../../../lib/util/advice.ts';
 import { systemClock, type Clock } from '../../../../lib/util/clock.ts';
 import { LockedError } from '../../../../lib/util/errors.ts';
 import { elsewhere } from '../../../support/state/fixtures.ts';
@@ -116,7 +117,7 @@ describe('the lock', () => {
           error.message,
           /process 77 on other-host\.example, and \S+ cannot check whether that process is still running/,
         );
-        assert.match(error.hint ?? '', /ln -sfn released .*lock\/000000007`$/);
+        assert.match(textOf(error.hint ?? ''), /ln -sfn released .*lock\/000000007`$/);
         return true;
       },
     );

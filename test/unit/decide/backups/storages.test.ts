@@ -12,6 +12,7 @@ import {
 } from '../../../../lib/decide/backups/storages.ts';
 import type { Observation } from '../../../../lib/model/cluster/observation.ts';
 import type { BackupView, StorageView } from '../../../../lib/model/cluster/storage.ts';
+import { textOf } from '../../../../lib/util/advice.ts';
 import type { Draft } from '../../../draft.ts';
 import { archivedOf, backupOf, containerOf, copyOf, MAC, NOW } from '../../../support/decide/parts.ts';
 import { world } from '../../../support/decide/world.ts';
@@ -106,7 +107,7 @@ test('a job covers a copy only if it writes to a listed storage', () => {
   };
   assert.equal(unreadBackupsText({ guest, copy }, [{ ...job, storage: 'two' }]), null);
   assert.match(
-    unreadBackupsText({ guest, copy }, [{ ...job, storage: 'three' }]) ?? '',
+    textOf(unreadBackupsText({ guest, copy }, [{ ...job, storage: 'three' }]) ?? ''),
     /to three, which a failover/,
   );
 });

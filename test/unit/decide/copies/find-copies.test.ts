@@ -3,9 +3,11 @@ import { test } from 'node:test';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import { copyKey, parseCopyKey } from '../../../../lib/decide/copies/names.ts';
 import { lowestEpochOf } from '../../../../lib/decide/copies/next-copy.ts';
+import { problemAdvice } from '../../../../lib/decide/copies/problem-advice.ts';
 import { PROXWARDEN_TAG } from '../../../../lib/model/copies/lineage.ts';
 import { vmidOfEpoch } from '../../../../lib/model/inventory/vmid-pool.ts';
 import { emptyGuestState } from '../../../../lib/model/state/empty-state.ts';
+import { withNext } from '../../../../lib/util/advice.ts';
 import { fc } from '../../../seeded.ts';
 import { at, containerOf, guestOf, copyOf, lineOf } from '../../../support/decide/parts.ts';
 import { world, type World } from '../../../support/decide/world.ts';
@@ -55,6 +57,11 @@ test('a virtual machine is protected as a container is', () => {
   assert.equal(current?.type, 'qemu');
 });
 
+function problemOf(w: World): string {
+  const { text, fix } = problemAdvice(copiesOf(w.container('dns'), w.observation, w.state.containers['dns']));
+  return withNext({ text, next: fix });
+}
+
 test('a guest of the other kind on the original’s vmid is left alone until it is adopted', () => {
   const w = world().but((x) => {
     x.view.guests = [guestOf('pve2', 101, { type: 'qemu' })];
@@ -65,8 +72,8 @@ test('a guest of the other kind on the original’s vmid is left alone until it 
   });
   const problem =
     /^dns was CT 101, but that vmid now belongs to VM 101 on pve2.*`proxwarden adopt dns 101`; otherwise restore/;
-  assert.match(of(w).problems.join(), problem);
-  assert.match(of(w.but((x) => x.view.nodes.splice(0, 1))).problems.join(), problem);
+  assert.match(problemOf(w), problem);
+  assert.match(problemOf(w.but((x) => x.view.nodes.splice(0, 1))), problem);
 });
 
 test('a VM that has reused the vmid of a container’s deleted original is unrelated', () => {
@@ -289,12 +296,12 @@ for (const [what, why, make] of unlined)
 
 test('the adoption of a superseded copy is never advised', () => {
   const stray = (): World => world().copy({ cluster: 'house' }, 'stopped', false);
-  const advice = (w: World): string => of(w).problems.join('; ');
-  assert.match(advice(stray().changeDetail('pve1', 101, { status: null })), /adopt dns 101`/);
+
+  assert.match(problemOf(stray().changeDetail('pve1', 101, { status: null })), /adopt dns 101`/);
   const down = (): World => stray().changeDetail('pve1', 101, { status: 'stopped' });
-  assert.match(advice(down()), /adopt dns 1000101`/);
+  assert.match(problemOf(down()), /adopt dns 1000101`/);
   assert.doesNotMatch(
-    advice(down().changeDetail('pve2', 1_000_101, { tags: ['proxwarden-retired'] })),
+    problemOf(down().changeDetail('pve2', 1_000_101, { tags: ['proxwarden-retired'] })),
     /adopt/,
   );
 });

@@ -9,6 +9,7 @@ import {
   orphansOf,
   orphanPolicy,
 } from '../../../../lib/decide/copies/orphans.ts';
+import { textOf } from '../../../../lib/util/advice.ts';
 import { guestOf } from '../../../support/decide/parts.ts';
 import { world, type World } from '../../../support/decide/world.ts';
 
@@ -49,7 +50,10 @@ test('an orphaned VM is called a VM, and is not stopped with lxc-stop', () => {
   assert.deepEqual(orphan, { node: 'pve1', vmid: 101, type: 'qemu' });
   assert.match(problem(w) ?? '', /lxc-stop cannot stop a VM/);
   const copies = copiesOf(w.container(), w.observation, w.state.containers['dns']);
-  assert.match(orphanAdvice(orphan, copies), /`kill \$\(cat \/var\/run\/qemu-server\/101\.pid\)` on pve1/);
+  assert.match(
+    textOf(orphanAdvice(orphan, copies)),
+    /`kill \$\(cat \/var\/run\/qemu-server\/101\.pid\)` on pve1/,
+  );
 });
 
 test('an orphan may be stopped if a later copy has taken over', () => {
@@ -129,6 +133,6 @@ test('the node’s setting overrides the cluster’s, and the default is to noti
 
 test('does not advise stopping a guest if the token sees no copy and may lack a privilege', () => {
   const orphan = { node: 'pve1', vmid: 101 };
-  assert.match(orphanAdvice(orphan, { current: null }), /the token lacks VM\.Audit/);
-  assert.doesNotMatch(orphanAdvice(orphan, { current: null }), /lxc-stop/);
+  assert.match(textOf(orphanAdvice(orphan, { current: null })), /the token lacks VM\.Audit/);
+  assert.doesNotMatch(textOf(orphanAdvice(orphan, { current: null })), /lxc-stop/);
 });

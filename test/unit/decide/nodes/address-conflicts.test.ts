@@ -5,6 +5,7 @@ import { responseFrom } from '../../../../lib/decide/proof/failed-reads.ts';
 import { proofOf } from '../../../../lib/decide/proof/proof.ts';
 import type { GuestDetail } from '../../../../lib/model/cluster/observation.ts';
 import { formatLineage } from '../../../../lib/model/copies/lineage.ts';
+import { joinAdvice, textOf } from '../../../../lib/util/advice.ts';
 import { at, detailOf, lineOf, MAC, probeOf } from '../../../support/decide/parts.ts';
 import { world, type World } from '../../../support/decide/world.ts';
 
@@ -54,7 +55,7 @@ for (const [what, { is, detail: patch, mac = OTHER_MAC, but }] of Object.entries
     const { level, rests, raise } = proofOf({ ...situation, copy, probes });
     assert.equal(level, 0);
     assert.equal(rests.join().includes('CT 104 (tools) on pve2'), is !== 'ignored');
-    assert.equal(raise.join().includes('`pct stop 104` on pve2'), is !== 'ignored');
+    assert.equal(textOf(joinAdvice(raise, ',')).includes('`pct stop 104` on pve2'), is !== 'ignored');
     assert.equal(rests.join().includes('another device may have'), is !== 'the responder');
   });
 

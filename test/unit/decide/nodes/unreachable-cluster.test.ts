@@ -9,6 +9,7 @@ import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import { withLastKnownMembers } from '../../../../lib/decide/nodes/unreachable-cluster.ts';
 import type { ClusterView } from '../../../../lib/model/cluster/observation.ts';
 import type { ProtectedGuest } from '../../../../lib/model/inventory/inventory.ts';
+import { textOf } from '../../../../lib/util/advice.ts';
 import type { Draft } from '../../../draft.ts';
 import { backupOf, guestOf, copyOf, lineOf, MINUTE, NOW } from '../../../support/decide/parts.ts';
 import { World } from '../../../support/decide/world.ts';
@@ -226,7 +227,7 @@ describe('a cluster that could hold a later copy', () => {
       .gates.find((g) => g.gate === 'clusters');
     assert.equal(gate?.ok, false);
     assert.match(gate?.evidence ?? '', /cellar is unreachable and may contain a newer copy of dns/);
-    assert.match(gate?.flip ?? '', /fence confirm cellar\/pve9`$/);
+    assert.match(textOf(gate?.flip ?? ''), /fence confirm cellar\/pve9`$/);
   });
 
   test('blocks nothing if it is read as off, or if the inventory accepts the risk', () => {
@@ -265,7 +266,7 @@ test('a lost site is never failed over automatically, and manually only with a p
   word('pve1');
   assert.match(byHand().why, /^clusters: home is unreachable/);
   assert.match(
-    byHand().gates.find((g) => g.gate === 'clusters')?.flip ?? '',
+    textOf(byHand().gates.find((g) => g.gate === 'clusters')?.flip ?? ''),
     /fence confirm home\/pve1` and `proxwarden fence confirm home\/pve2`/,
   );
   word('pve2');

@@ -9,6 +9,7 @@ import {
   nodesToConfirmTogether,
 } from '../../../../lib/decide/nodes/wrong-plug.ts';
 import { proofOf } from '../../../../lib/decide/proof/proof.ts';
+import { textOf } from '../../../../lib/util/advice.ts';
 import { PLUG_CONFIG } from '../../../integration/act/plug.ts';
 import { MINUTE, NOW } from '../../../support/decide/parts.ts';
 import { world, type World } from '../../../support/decide/world.ts';
@@ -113,5 +114,5 @@ test('the proof names the doubt, and asks for a confirmation of both nodes', () 
   });
   assert.ok(level < 2);
   assert.match(rests.at(-1) ?? '', /possibly the wrong plug/);
-  assert.match(raise[0] ?? '', /confirm home\/pve1` and `proxwarden fence confirm home\/pve3`/);
+  assert.match(textOf(raise[0] ?? ''), /confirm home\/pve1` and `proxwarden fence confirm home\/pve3`/);
 });

@@ -8,6 +8,7 @@ import { targetIssues } from '../../../../lib/decide/placement/node-issues.ts';
 import type { ArchivedConfig, Bridge, Mount } from '../../../../lib/model/cluster/guest-config.ts';
 import type { StorageView } from '../../../../lib/model/cluster/storage.ts';
 import type { ProtectedGuest } from '../../../../lib/model/inventory/inventory.ts';
+import { textOf } from '../../../../lib/util/advice.ts';
 import type { Draft } from '../../../draft.ts';
 import { archivedOf, backupOf, configOf, containerOf, GIB, lineOf } from '../../../support/decide/parts.ts';
 import { world } from '../../../support/decide/world.ts';
@@ -47,7 +48,7 @@ function issuesOf({ archived = {}, mounts, failover = {}, target = {} }: Row): s
   const config = configOf({ ...archived, ...(mounts === undefined ? {} : { mounts: [ROOT, ...mounts] }) });
   const [guest, there] = [containerOf({ failover }), targetOf(target)];
   return [...guestIssues(guest, config, there), ...targetIssues(guest, config, there)].map(
-    ({ severity, what, fix }) => `${severity}: ${what}${fix === null ? '' : ` — ${fix}`}`,
+    ({ severity, what, fix }) => `${severity}: ${what}${fix === null ? '' : ` — ${textOf(fix)}`}`,
   );
 }
 

@@ -7,6 +7,7 @@ import { resourceDemandOf } from '../../../../lib/decide/placement/resource-dema
 import { capacityProblem } from '../../../../lib/features/drill/decide/test-copy.ts';
 import type { ArchivedConfig } from '../../../../lib/model/cluster/guest-config.ts';
 import { withReadings, withViews } from '../../../../lib/model/cluster/reading.ts';
+import { textOf } from '../../../../lib/util/advice.ts';
 import type { Draft } from '../../../draft.ts';
 import { backupOf, configOf, detailOf, GIB, guestOf, copyOf } from '../../../support/decide/parts.ts';
 import { dueWorld, world, type World } from '../../../support/decide/world.ts';
@@ -328,7 +329,7 @@ test('a target whose API does not respond is rejected with the command that rest
   const w = dead();
   w.node('pve2').apiAnswers = false;
   assert.deepEqual(
-    placed(w).rejected.flatMap(({ fix }) => fix ?? []),
+    placed(w).rejected.flatMap(({ fix }) => textOf(fix) ?? []),
     ['run `systemctl restart pveproxy pvedaemon` on pve2'],
   );
 });

@@ -5,6 +5,7 @@ import { vmLimitations } from '../../../../lib/decide/placement/vm-issues.ts';
 import { hazardsOf } from '../../../../lib/features/drill/decide/hazards.ts';
 import { vmFacts } from '../../../../lib/pve/replies/parse-vm.ts';
 import { configFromText } from '../../../../lib/pve/replies/parse.ts';
+import { textOf } from '../../../../lib/util/advice.ts';
 import { containerOf } from '../../../support/decide/parts.ts';
 
 const CARD = 'net0: virtio=BC:24:11:00:02:01,bridge=vmbr0';
@@ -95,7 +96,7 @@ test('blocks a failover of a VM with container-only settings, and names the fix'
 test('reports container-only inventory settings on a VM, and names the fix', () => {
   const guest = containerOf({ failover: { identity: 'same-vmid', restoreVia: 'shell' } });
   assert.deepEqual(
-    vmLimitations(guest.failover).map(({ what, fix }) => `${what} → ${fix}`),
+    vmLimitations(guest.failover).map(({ what, fix }) => `${what} → ${textOf(fix)}`),
     [
       'failover.identity: same-vmid is not supported with VMs → set failover.identity: new-vmid for this VM',
       'failover.restoreVia: shell is for containers only → set failover.restoreVia: api for this VM',

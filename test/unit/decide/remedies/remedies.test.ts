@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { guardComment } from '../../../../lib/decide/copies/ha-guard.ts';
-import { adviceOf, stoppingGate } from '../../../../lib/decide/gate.ts';
+import { stoppingGate } from '../../../../lib/decide/gate.ts';
 import { allOffAdvice, hungNodeAdvice } from '../../../../lib/decide/nodes/prove-off.ts';
 import {
   confirmOff,
@@ -11,7 +11,7 @@ import {
   unplug,
   isWorking,
 } from '../../../../lib/decide/remedies/failed-node.ts';
-import { removeHaEntryCommand } from '../../../../lib/decide/remedies/ha-entries.ts';
+import { removeHaEntryStep } from '../../../../lib/decide/remedies/ha-entries.ts';
 import {
   afterFailedFence,
   confirmAgain,
@@ -20,9 +20,10 @@ import {
   type Loss,
 } from '../../../../lib/decide/remedies/lost-node.ts';
 import { acceptReturnRisk, lowerVotes } from '../../../../lib/decide/remedies/safeguards.ts';
-import { type Advice, type Remedy, hintOf } from '../../../../lib/model/remedy.ts';
-import { commandsIn } from '../../../../lib/tell/notify/facts/items.ts';
-import { BlockedError } from '../../../../lib/util/errors.ts';
+import { remediesOf, type Remedy } from '../../../../lib/model/steps/remedy.ts';
+import { commandOf, textOf, type Advice } from '../../../../lib/util/advice.ts';
+import { BlockedError, hintOf } from '../../../../lib/util/errors.ts';
+import { stepsIn } from '../../../faults/random/told/reading.ts';
 import { world, type World } from '../../../support/decide/world.ts';
 
 const PVE1 = { cluster: 'home', node: 'pve1' };
@@ -56,16 +57,18 @@ const REMEDIES: Record<string, [(w: World) => Advice | null, Remedy['kind'][]]> 
 for (const [name, [advise, kinds]] of Object.entries(REMEDIES))
   test(`${name} applies only to a node that has failed, and its text matches its data`, () => {
     assert.equal(advise(world()), null);
-    const { text, remedies } = advise(world().dies('pve1')) ?? assert.fail('no advice');
+    const given = advise(world().dies('pve1')) ?? assert.fail('no advice');
+    const [text, remedies] = [textOf(given), remediesOf(given)];
     assert.deepEqual(
       remedies.map(({ kind }) => kind),
       kinds,
     );
     assert.deepEqual(
-      commandsIn(text).map(({ command, runOn }) => [command, runOn]),
+      stepsIn(text).flatMap(({ command, runOn }) => (command === undefined ? [] : [[command, runOn]])),
       remedies.flatMap(({ command, runOn }) => (command === undefined ? [] : [[command, runOn]])),
     );
-    for (const { subject } of remedies) assert.ok(text.includes(subject.replace('home/', '')), subject);
+    for (const { subject = 'none' } of remedies)
+      assert.ok(text.includes(subject.replace('home/', '')), subject);
   });
 
 test('the only node that runs is not to be powered off, even if its API is stalled', () => {
@@ -93,7 +96,7 @@ test('an autostart block is not removed manually while it keeps its guest stoppe
     { state: 'stopped', comment: 'mine' },
   ] as const;
   assert.deepEqual(
-    entries.map((entry) => removeHaEntryCommand({ ...entry, sid: 'ct:101' })),
+    entries.map((entry) => commandOf(removeHaEntryStep({ ...entry, sid: 'ct:101' }))),
     ['proxwarden reconcile', 'ha-manager remove ct:101', 'ha-manager remove ct:101'],
   );
 });
@@ -101,7 +104,7 @@ test('an autostart block is not removed manually while it keeps its guest stoppe
 test('the votes are lowered only without quorum, and after the other node is unplugged', () => {
   const { view } = world().dies('pve1');
   assert.equal(lowerVotes(view, NODES), null);
-  const steps = lowerVotes({ ...view, quorate: false }, NODES)?.remedies.map(
+  const steps = remediesOf(lowerVotes({ ...view, quorate: false }, NODES)).map(
     ({ kind, subject }) => `${kind} ${subject}`,
   );
   assert.deepEqual(steps, ['power-off home/pve1', 'lower-votes home/pve2']);
@@ -109,8 +112,8 @@ test('the votes are lowered only without quorum, and after the other node is unp
 
 test('an old copy on a failed node does not hide the restart of the current one', () => {
   const w = world().copy().dies('pve1').answers('dns', 'silent').failed().record('dns', { restartedAt: 1 });
-  const { text, remedies } = adviceOf(stoppingGate(w.decides())) ?? assert.fail('no advice');
-  assert.deepEqual(commandsIn(text)[0], { kind: 'run', command: 'pct reboot 1000101', runOn: 'pve2' });
+  const [first, ...remedies] = remediesOf(stoppingGate(w.decides())?.flip);
+  assert.deepEqual(first, { kind: 'second-copy', command: 'pct reboot 1000101', runOn: 'pve2' });
   assert.deepEqual(
     remedies.map(({ kind, ifFailed }) => [kind, ifFailed]),
     [

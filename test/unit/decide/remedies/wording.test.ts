@@ -8,7 +8,9 @@ const IMPERATIVE = String.raw`(?:['\x60]|[,;.→] |\b(?:then|or|so|and) )`;
 const DANGEROUS = new RegExp(
   [
     'proxwarden (?:fence (?:confirm|off|disarm)|failover --node)',
-    String.raw`\$\{(?:failoverNode|fenceOff)Command\(`,
+    String.raw`proxwarden\('(?:fence (?:confirm|off|disarm)'|failover', \[\], \{ node)`,
+    String.raw`\$\{(?:failoverNode|fenceOff)Step\(`,
+    String.raw`run \$\{.*LOWER_VOTES`,
     "(?:run ..?|')pvecm expected 1",
     String.raw`${IMPERATIVE}(?:unplug (?!its network|\})|pull .*(?:cord|plug)|power (?:off |\S+ off)|cut (?:its|the) power )`,
     String.raw`(?:make sure|verify) that .{1,30} (?:is|are) (?:powered )?off`,
@@ -70,6 +72,7 @@ test('the search finds each kind of advice', () => {
     'run `pvecm expected 1` on pve2',
     'run `proxwarden fence disarm`',
     'set failover.returnRisk: accepted',
+    "run ${proxwarden('fence confirm', place)}",
   ])
     assert.match(`next: '${text}',`, DANGEROUS);
 });

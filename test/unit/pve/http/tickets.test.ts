@@ -11,6 +11,7 @@ import { knownTask } from '../../../../lib/model/cluster/last-task.ts';
 import type { PveApi } from '../../../../lib/pve/api.ts';
 import { createPveClient } from '../../../../lib/pve/client.ts';
 import { RequestError } from '../../../../lib/pve/http/failure.ts';
+import { textOf } from '../../../../lib/util/advice.ts';
 import { password } from '../../../secrets.ts';
 import { countingHex, WORLD } from '../../../support/lab/world.ts';
 
@@ -79,7 +80,7 @@ async function failed({ run }: Bench, promise: Promise<unknown>): Promise<Reques
     ),
   );
   assert(error instanceof RequestError, `no RequestError: ${String(error)}`);
-  assert(!`${error.message}${error.hint ?? ''}`.includes(PASSWORD));
+  assert(!`${error.message}${textOf(error.hint ?? '')}`.includes(PASSWORD));
   return error;
 }
 
@@ -250,7 +251,7 @@ test('a user with a second factor is refused with advice to use a token', async 
     error.message,
     'user proxwarden@pve of cluster home requires a second factor (TFA), which cannot be entered in an unattended run',
   );
-  assert.match(error.hint ?? '', /^create an API token with `pveum user token add proxwarden@pve/);
+  assert.match(textOf(error.hint ?? ''), /^create an API token with `pveum user token add proxwarden@pve/);
   assert.deepEqual(stage.lab.logins(), ['pve1 password']);
 });
 

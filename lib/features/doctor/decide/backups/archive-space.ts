@@ -1,9 +1,10 @@
 /** Checks that the archives of `backup.copy` have the space to keep arriving, also during an outage. Pure. */
 
-import { deleteCommand, spareArchives, STOP_MARGIN } from '../../../../decide/backups/archive-space.ts';
+import { spareArchives, STOP_MARGIN } from '../../../../decide/backups/archive-space.ts';
 import { bestBudget, budget, shortageText } from '../../../../decide/backups/budget.ts';
 import { isCreatedByInit } from '../../../../decide/backups/job-coverage.ts';
 import { nodeStoragesOf } from '../../../../decide/backups/keepers.ts';
+import { freeStep } from '../../../../model/steps/steps.ts';
 import { sum } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
 import { formatShortfall, formatSize } from '../../../../util/units.ts';
@@ -178,7 +179,7 @@ function checkOldJob(
           subject,
           `the disabled job ${old.id} has left ${size} of older archives on ${node}, which nothing prunes`,
           `to delete them, run on ${node}:`,
-          left.map(deleteCommand),
+          left.map(({ volid }) => freeStep(volid)),
         );
   });
 }

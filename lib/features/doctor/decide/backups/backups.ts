@@ -20,6 +20,7 @@ import {
   backupStoragesText,
   storageInCluster,
 } from '../../../../model/inventory/backup-storages.ts';
+import { proxwarden } from '../../../../model/steps/actions.ts';
 import { listed, shellWord } from '../../../../util/text.ts';
 import { DAY_MS, formatDuration } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
@@ -102,7 +103,7 @@ function checkNewestBackup(
 ): DoctorFinding[] {
   if (choice === null || choice.chosen !== null) return [];
   const { name, backup } = guest;
-  const make = [`proxwarden backup ${name}`];
+  const make = [proxwarden('backup', name)];
   const cluster = at?.cluster ?? guest.cluster;
   const storages = backupStoragesText(guest, cluster);
   const unread = at === null ? null : backupListProblem(observation, guest, at);
@@ -173,7 +174,7 @@ function checkDamagedBackups(
             about,
             `a failover would use ${choice.chosen.volid}, but ${choice.doubt}`,
             'read the log of the job that created this backup, and create a new one:',
-            [`proxwarden backup ${name}`],
+            [proxwarden('backup', name)],
           ),
         ]),
   ];

@@ -4,6 +4,7 @@ import { chooseBackup } from '../../../../decide/backups/choose.ts';
 import { knownMacs } from '../../../../decide/backups/identity.ts';
 import { keeperOf, transferProblemOf } from '../../../../decide/backups/keepers.ts';
 import { apiResponds } from '../../../../model/cluster/node-online.ts';
+import { proxwarden } from '../../../../model/steps/actions.ts';
 import { finding, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 import { survivingStorages } from './placement.ts';
@@ -44,7 +45,7 @@ export function checkCopiedBackup(
   const text = `no usable backup has arrived on ${keeper.node}, and ${choice.chosen.volid} would fail with ${at.node}`;
   return [
     finding('backup-not-copied', about, text, 'wait for the copy, or create and copy a new backup:', [
-      `proxwarden backup ${guest.name}`,
+      proxwarden('backup', guest.name),
     ]),
   ];
 }

@@ -12,6 +12,8 @@ import type { ClusterView } from '../../../../model/cluster/observation.ts';
 import { ONBOOT_DELAY_SECONDS, onbootDelayCommand } from '../../../../model/cluster/onboot-delay.ts';
 import { heldAt } from '../../../../model/cluster/privileges.ts';
 import type { Cluster } from '../../../../model/inventory/inventory.ts';
+import { proxwarden } from '../../../../model/steps/actions.ts';
+import type { Step } from '../../../../util/advice.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import type { DoctorFacts, DoctorFinding, Subject } from '../facts.ts';
 
@@ -79,7 +81,7 @@ function obstacles(
   const { node, peer } = cluster.pair;
   const check = state.pairChecks?.[memberKey(cluster)];
   const found: DoctorFinding[] = [];
-  const add = (text: string, fix: string, ...commands: string[]): void =>
+  const add = (text: string, fix: string, ...commands: (string | Step)[]): void =>
     void found.push(
       finding('pair-unready', about, `${text}, so the node would not be fenced automatically`, fix, commands),
     );
@@ -88,7 +90,7 @@ function obstacles(
     add(
       `the token of the witness ${peer.node} lacks Sys.AccessNetwork`,
       'grant the privilege (asks for the root password):',
-      `proxwarden init --rights --cluster ${peer.cluster}`,
+      proxwarden('init', [], { rights: true, cluster: peer.cluster }),
     );
   else if (check !== undefined && check.witness.result !== 'online')
     add(

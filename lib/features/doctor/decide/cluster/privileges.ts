@@ -12,8 +12,10 @@ import {
   requiredMappingPaths,
 } from '../../../../model/cluster/resource-mappings.ts';
 import { privilegesOf, type Role } from '../../../../model/cluster/roles.ts';
-import { newTokenCommand } from '../../../../model/cluster/token-advice.ts';
+import { newTokenStep } from '../../../../model/cluster/token-advice.ts';
 import { backupStoragesIn } from '../../../../model/inventory/backup-storages.ts';
+import { proxwarden } from '../../../../model/steps/actions.ts';
+import type { Step } from '../../../../util/advice.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
 import { DAY_MS, formatDuration } from '../../../../util/units.ts';
@@ -70,7 +72,7 @@ export function checkPrivileges(context: DoctorContext): DoctorFinding[] {
     if (refused !== undefined && facts.privileges === null)
       return [
         finding('token-refused', about, refused.error ?? 'the API rejects the token', null, [
-          facts.tokenId?.includes('!') === false ? 'pveum user list' : newTokenCommand(cluster.name),
+          facts.tokenId?.includes('!') === false ? 'pveum user list' : newTokenStep(cluster.name),
         ]),
       ];
     return [
@@ -105,7 +107,7 @@ function checkExpiry({ facts, name: cluster }: ClusterContext, now: number, abou
     ];
   return [
     finding('token-expires', about, text, 'the token policy forbids an extension, so replace the token:', [
-      newTokenCommand(cluster),
+      newTokenStep(cluster),
     ]),
   ];
 }
@@ -145,15 +147,15 @@ function checkMissingPrivileges(cluster: ClusterContext, about: Subject): Doctor
         `${doubt}the token lacks ${listed(first.privileges)} on ${listed(paths)}, needed to ${first.purpose}`,
         first.byHand?.fix ??
           `${mayBeMistyped ? 'correct the name in the inventory, or ' : ''}grant the missing privileges (asks for the root password):`,
-        first.byHand?.commands ?? [grantPrivilegesCommand(cluster)],
+        first.byHand?.commands ?? [grantPrivilegesStep(cluster)],
       ),
     ];
   });
 }
 
 /** The command that grants a cluster's token all missing privileges. */
-export function grantPrivilegesCommand({ name, isOnly }: Pick<ClusterContext, 'name' | 'isOnly'>): string {
-  return `proxwarden init --rights${isOnly ? '' : ` --cluster ${name}`}`;
+export function grantPrivilegesStep({ name, isOnly }: Pick<ClusterContext, 'name' | 'isOnly'>): Step {
+  return proxwarden('init', [], { rights: true, cluster: isOnly ? undefined : name });
 }
 
 /** The privileges that the inventory's guests, storages and nodes need. */

@@ -2,6 +2,8 @@
 
 import type { Inventory } from '../../../../model/inventory/inventory.ts';
 import { mainTargets } from '../../../../model/inventory/notify.ts';
+import { proxwarden } from '../../../../model/steps/actions.ts';
+import { advice, type Advice } from '../../../../util/advice.ts';
 import type { DoctorFacts } from '../facts.ts';
 import { lossesWithNode } from '../predictions/node-failure.ts';
 import { lossText } from './dependency-text.ts';
@@ -25,8 +27,8 @@ export function silentFailureText(loss: Loss): string {
 }
 
 /** Most targets work without the name server, at a saved address. Without the gateway, none on the internet does. */
-export function silentFailureStep({ role }: Loss): string {
+export function silentFailureStep({ role }: Loss): Advice {
   return role === 'name-server'
-    ? 'Run `proxwarden init` at a terminal, and add a target such as ntfy'
-    : 'Add a heartbeat to the inventory (docs/notifications.md)';
+    ? advice`run ${proxwarden('init')} at a terminal, and add a target such as ntfy`
+    : 'add a heartbeat to the inventory (docs/notifications.md)';
 }

@@ -1,13 +1,14 @@
 /** Checks test restores: the required privileges, the results, and leftover copies. Pure. */
 
-import { destroyPartialCopyCommand } from '../../../../decide/copies/half-restored.ts';
+import { destroyPartialCopyStep } from '../../../../decide/copies/half-restored.ts';
 import { guestLabel, guestCommand } from '../../../../model/cluster/guest-kind.ts';
 import { heldAt } from '../../../../model/cluster/privileges.ts';
 import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
 import { drillHistoryText } from '../../../../model/copies/drill-text.ts';
 import { roleInView } from '../../../../model/copies/guest-role.ts';
+import { chained, guestStep } from '../../../../model/steps/steps.ts';
 import { listed } from '../../../../util/text.ts';
-import { grantPrivilegesCommand } from '../cluster/privileges.ts';
+import { grantPrivilegesStep } from '../cluster/privileges.ts';
 import { finding, type ClusterContext, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
 
@@ -41,7 +42,7 @@ function checkDrillPrivileges(cluster: ClusterContext): DoctorFinding[] {
       about,
       `the token lacks the privileges for test restores, so the backups of ${listed(wanted.map(({ guest }) => guest.name))} cannot be tested`,
       'grant it a pool for test copies (asks for the root password):',
-      [grantPrivilegesCommand(cluster)],
+      [grantPrivilegesStep(cluster)],
     ),
   ];
 }
@@ -101,7 +102,7 @@ function checkInterruptedRestores({ name, view }: ClusterContext, { facts }: Doc
         { cluster: name, kind: 'node', name: node },
         `${guestLabel({ vmid, type })} is a leftover of an interrupted restore, and its disks use space`,
         `make sure that no other host is running \`proxwarden drill\` or refreshing a standby, then run on ${node}:`,
-        [`${guestCommand({ vmid, type }, 'unlock')} && ${destroyPartialCopyCommand({ vmid, type })}`],
+        [chained([guestStep({ vmid, type }, 'unlock'), destroyPartialCopyStep({ vmid, type })])],
       ),
     );
 }

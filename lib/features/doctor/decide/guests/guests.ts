@@ -5,11 +5,11 @@
 
 import { isHaStartRequested } from '../../../../decide/copies/ha-guard.ts';
 import { problemAdvice } from '../../../../decide/copies/problem-advice.ts';
-import { fullDiskOf, fullDiskText, resizeCommand } from '../../../../decide/health/full-disk.ts';
+import { fullDiskOf, fullDiskText, resizeStep } from '../../../../decide/health/full-disk.ts';
 import { mayHaveMovedAway, movedAwayAdvice } from '../../../../decide/health/migration.ts';
 import { probesPass } from '../../../../decide/health/verdict.ts';
-import { removeHaEntryCommand } from '../../../../decide/remedies/ha-entries.ts';
-import { unlockCommands } from '../../../../model/cluster/backup-lock.ts';
+import { removeHaEntryStep } from '../../../../decide/remedies/ha-entries.ts';
+import { unlockSteps } from '../../../../model/cluster/backup-lock.ts';
 import { guestLabel, isHaSidOf, guestCommand } from '../../../../model/cluster/guest-kind.ts';
 import type { HaEntry } from '../../../../model/cluster/ha.ts';
 import { knownTask } from '../../../../model/cluster/last-task.ts';
@@ -93,7 +93,7 @@ function lockFinding({ view, facts }: ClusterContext, detail: GuestDetail, about
     about,
     `${what}, so it cannot be backed up, stopped or started`,
     `${ifMoved}if no task is using the guest (a crash can leave a stale lock), run on ${node}:`,
-    staleLock === true ? unlockCommands(detail, detail.status) : [guestCommand(detail, 'unlock')],
+    staleLock === true ? unlockSteps(detail, detail.status) : [guestCommand(detail, 'unlock')],
   );
 }
 
@@ -127,7 +127,7 @@ function checkCondition(
         about,
         `${fullDiskText(full)}, which neither a restart nor a failover would fix`,
         `delete files in the guest, or enlarge the disk on ${full.copy.node}:`,
-        [resizeCommand(full)],
+        [resizeStep(full)],
       ),
     );
   if (detail === null) return found;
@@ -177,7 +177,7 @@ function checkCondition(
         about,
         `Proxmox HA manages the guest (${ha.sid}, ${ha.state}), which conflicts with ProxWarden`,
         'remove the guest from the inventory, or from HA:',
-        [removeHaEntryCommand(ha)],
+        [removeHaEntryStep(ha)],
       ),
     );
   return found;

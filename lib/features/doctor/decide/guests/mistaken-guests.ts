@@ -1,10 +1,11 @@
 /** Finds other guests that can pass a guest's checks in its place. Pure. */
 
 import { allCopies } from '../../../../decide/copies/find-copies.ts';
-import { adoptCommand } from '../../../../decide/copies/identity.ts';
+import { adoptStep } from '../../../../decide/copies/identity.ts';
 import { guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import { probeHost } from '../../../../model/inventory/probe.ts';
 import { isLoopback } from '../../../../util/address.ts';
+import { textOf } from '../../../../util/advice.ts';
 import { finding, protectedGuests, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, Machine, Subject } from '../facts.ts';
 
@@ -29,7 +30,7 @@ export function checkMistakenGuests(context: DoctorContext): DoctorFinding[] {
       // A restore keeps the name, and may have the newest data.
       const keep =
         ref.name === own.guest?.name
-          ? `if ${guestLabel(ref)} has replaced ${guestLabel(at)}, shut ${guestLabel(at)} down, and run ${adoptCommand(guest, { cluster, vmid: ref.vmid })}; otherwise `
+          ? `if ${guestLabel(ref)} has replaced ${guestLabel(at)}, shut ${guestLabel(at)} down, and run ${textOf(adoptStep(guest, { cluster, vmid: ref.vmid }))}; otherwise `
           : '';
       if (shared !== undefined && shareNetwork(own, other))
         return finding(

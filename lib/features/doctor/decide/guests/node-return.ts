@@ -6,6 +6,7 @@
 import { autostartBlockObstacle } from '../../../../decide/proof/autostart-block.ts';
 import { guestCommand } from '../../../../model/cluster/guest-kind.ts';
 import type { State } from '../../../../model/state/state.ts';
+import { textOf } from '../../../../util/advice.ts';
 import { formatDuration } from '../../../../util/units.ts';
 import { finding, type ClusterContext, type DoctorContext, type GuestContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
@@ -55,7 +56,7 @@ function checkOriginalAutostart(
         accepted
           ? `${remedy}, or disconnect ${at.node} from the network before you power it on after a failure`
           : ((view.standalone ? pairAdvice(clusters) : null) ??
-              `${obstacle.fix === null ? '' : `${obstacle.fix}, or `}${remedy}`),
+              `${obstacle.fix === null ? '' : `${textOf(obstacle.fix)}, or `}${remedy}`),
       ),
       level: accepted ? 'note' : 'fail',
     },

@@ -10,6 +10,7 @@ import type { ClusterView } from '../../../../model/cluster/observation.ts';
 import type { StorageView } from '../../../../model/cluster/storage.ts';
 import { backupStoragesIn, hasSeveralStorages } from '../../../../model/inventory/backup-storages.ts';
 import type { Target } from '../../../../model/inventory/inventory.ts';
+import { advice } from '../../../../util/advice.ts';
 import { counted, listed, shellWord } from '../../../../util/text.ts';
 import { finding, type ClusterContext, type GuestContext, type DoctorContext } from '../context.ts';
 import type { DoctorFinding, Subject } from '../facts.ts';
@@ -240,7 +241,7 @@ function checkFreeSpace(
       'storage-full',
       about,
       `not enough space for the next backup of ${listed(short.map((guest) => guest.name))}: ${first.text}`,
-      `${first.next}; to ${prunes ? 'prune older' : 'list the'} backups, run:`,
+      advice`${first.next}; to ${prunes ? 'prune older' : 'list the'} backups, run:`,
       [`proxwarden backup ${prunes ? 'prune' : 'list'} ${first.name}`],
     ),
   ];

@@ -1,8 +1,10 @@
 /** Why a predicted failover is blocked, and what helps in advance. A gate's own texts assume a real failure. Pure. */
 
-import { adviceOf, gateCause } from '../../../../decide/gate.ts';
+import { gateCause } from '../../../../decide/gate.ts';
 import type { Gate } from '../../../../model/decision.ts';
 import { ruleOf } from '../../../../model/gate-rules.ts';
+import { subjectsOf } from '../../../../model/steps/remedy.ts';
+import { textOf } from '../../../../util/advice.ts';
 import { listed } from '../../../../util/text.ts';
 import type { Consequence } from './consequence.ts';
 
@@ -45,14 +47,15 @@ export function remedy(consequence: Consequence, hasFence = false): string | nul
   if (losesQuorum(consequence)) return quorumRemedy(consequence);
   if (consequence.isUnseen === true && stuck.gate === 'proof')
     return `make cluster ${consequence.cluster} reachable`;
-  if (isDown) return stuck.flip;
+  if (isDown) return textOf(stuck.flip);
   // `fence confirm` only works if the inventory lists `manual` as a fence.
   if (stuck.gate === 'proof' && !isBlockedByOlderCopy(consequence))
     return hasFence
       ? SEE_STATUS
       : `add a fence for ${node} to the inventory (a smart plug, or \`manual\` to confirm it yourself)`;
-  const isHarmless = ruleOf(stuck).helpsInAdvance === true && adviceOf(stuck)?.remedies.length === 0;
-  return isHarmless ? stuck.flip : precaution(consequence, stuck);
+  const helps =
+    ruleOf(stuck).helpsInAdvance === true && stuck.flip !== null && subjectsOf(stuck.flip).length === 0;
+  return helps ? textOf(stuck.flip) : precaution(consequence, stuck);
 }
 
 /** What the real cluster lacks; null: the gate passes with time. */

@@ -4,12 +4,13 @@ import { decide } from '../../../../decide/decide.ts';
 import type { DecideInput } from '../../../../decide/decision-input.ts';
 import { allows, gateCause } from '../../../../decide/gate.ts';
 import { withConfirmation } from '../../../../decide/nodes/simulate-confirmation.ts';
-import { failoverNodeCommand, fenceOffCommand, isPlugOn } from '../../../../decide/remedies/failed-node.ts';
+import { failoverNodeStep, fenceOffStep, isPlugOn } from '../../../../decide/remedies/failed-node.ts';
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { Decision, FailoverRequest, Gate } from '../../../../model/decision.ts';
 import { ruleOf } from '../../../../model/gate-rules.ts';
 import { INTERNAL } from '../../../../model/internal.ts';
 import type { ProtectedGuest } from '../../../../model/inventory/inventory.ts';
+import { commandOf } from '../../../../util/advice.ts';
 import { shellWord } from '../../../../util/text.ts';
 import { HOUR_MS } from '../../../../util/units.ts';
 import type { DoctorFacts } from '../facts.ts';
@@ -79,12 +80,12 @@ export function findManualSteps(
   const done = decision.kind === 'failover';
   const plugOff =
     confirmed && isPlugOn({ inventory, observation: supposed.observation }, { cluster, node })
-      ? fenceOffCommand(inventory, { cluster, node })
+      ? commandOf(fenceOffStep(inventory, { cluster, node }))
       : null;
   // Either command asks for the confirmation. Only one guest at a time can be given a backup.
   const failover = (wish: FailoverRequest): string =>
     wish.backup === undefined && decision.action?.sourceAlive === false
-      ? failoverNodeCommand(inventory, { cluster, node })
+      ? commandOf(failoverNodeStep(inventory, { cluster, node }))
       : manualFailoverCommand(guest.name, wish);
   return {
     outcome: done ? 'by-hand' : 'blocked',

@@ -6,6 +6,7 @@ import { isGuestStoppedManually } from '../../../../decide/health/manual-stop.ts
 import { nodeKey } from '../../../../model/cluster/node-key.ts';
 import type { Observation } from '../../../../model/cluster/observation.ts';
 import { roleInView } from '../../../../model/copies/guest-role.ts';
+import { textOf } from '../../../../util/advice.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
 import { BOOT_RISKS } from '../../decide/cluster/boot-hold.ts';
@@ -196,7 +197,7 @@ export function neededGuestRisks(consequences: readonly Consequence[]): Advice[]
     const gate = decision.gates.find((each) => gateCause(each, 'needed-guest') !== undefined);
     if (event !== 'service-dies' || gate === undefined) return [];
     const text = `if the service of ${container} fails, ProxWarden only alerts: ${gate.evidence}`;
-    return [{ text, fix: gate.flip, commands: [] }];
+    return [{ text, fix: textOf(gate.flip), commands: [] }];
   });
 }
 

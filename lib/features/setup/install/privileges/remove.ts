@@ -1,7 +1,7 @@
 /** Removes what `init` has created in a cluster, unless remaining ProxWarden resources still need it. */
 
 import { hasGuardComment } from '../../../../decide/copies/ha-guard.ts';
-import { removeBlockCommand } from '../../../../decide/remedies/ha-entries.ts';
+import { removeBlockStep } from '../../../../decide/remedies/ha-entries.ts';
 import { guestCommand, guestLabel } from '../../../../model/cluster/guest-kind.ts';
 import type { GuestView } from '../../../../model/cluster/observation.ts';
 import { DRILL_POOL } from '../../../../model/cluster/roles.ts';
@@ -10,6 +10,7 @@ import { parseGuestNotes, roleOf, type GuestRole } from '../../../../model/copie
 import { parseStandby } from '../../../../model/copies/standby.ts';
 import type { State } from '../../../../model/state/state.ts';
 import type { PveApi } from '../../../../pve/api.ts';
+import { textOf } from '../../../../util/advice.ts';
 import { rethrowUnlessRequestFailed } from '../../../../util/errors.ts';
 import { DAY_MS, formatAgo } from '../../../../util/units.ts';
 import type { CreatedResources } from './created-resources.ts';
@@ -71,7 +72,7 @@ export async function uninstallBlockers(
       commands: [RUN_ONCE],
     })),
     ...guards.map((sid) => ({
-      text: `the autostart block ${sid} keeps an original stopped; bring its node online first, or remove the block with \`${removeBlockCommand(sid)}\` if the node will never return`,
+      text: `the autostart block ${sid} keeps an original stopped; bring its node online first, or remove the block with ${textOf(removeBlockStep(sid))} if the node will never return`,
       commands: [RUN_ONCE],
     })),
     ...reserved.flatMap(({ guest, ...reservedGuest }) => copyBlocker(guest, reservedGuest)),

@@ -4,6 +4,7 @@ import { pctArguments, restoreByPct } from '../../../../../lib/act/copy/restore/
 import type { ShellConfig } from '../../../../../lib/model/inventory/inventory.ts';
 import type { ShellResult } from '../../../../../lib/model/runtime.ts';
 import type { TaskListEntry } from '../../../../../lib/pve/replies/guest.ts';
+import { textOf } from '../../../../../lib/util/advice.ts';
 import { PveError } from '../../../../../lib/util/errors.ts';
 import { configOf } from '../../../../support/decide/parts.ts';
 import { ActEnvironment } from '../../environment.ts';
@@ -128,7 +129,7 @@ test('passes on the outcomes not-sent and unknown', async (t) => {
 test('the outcome is unknown if pct started but no task is listed', async (t) => {
   const error = await failed(restore(t, { result: { kind: 'begun' } }).run);
   assert.equal(error.outcome, 'unknown');
-  assert.match(error.hint ?? '', /task list of pve2/);
+  assert.match(textOf(error.hint ?? ''), /task list of pve2/);
 });
 
 test('fails if the inventory configures no root shell', async (t) => {

@@ -5,8 +5,9 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { tokenTerms } from '../../../../../model/cluster/policies.ts';
-import { newTokenCommand } from '../../../../../model/cluster/token-advice.ts';
+import { newTokenStep } from '../../../../../model/cluster/token-advice.ts';
 import type { Cluster } from '../../../../../model/inventory/inventory.ts';
+import { commandOf } from '../../../../../util/advice.ts';
 import { InputError } from '../../../../../util/errors.ts';
 import { shellWord } from '../../../../../util/text.ts';
 import { readAccessConfig } from '../../../install/privileges/apply.ts';
@@ -86,7 +87,7 @@ function tokenPlace(
   context: InitContext,
 ): { readonly path: string; readonly variable?: string } {
   const { tokenFile } = context.flags;
-  const command = newTokenCommand(name);
+  const command = commandOf(newTokenStep(name));
   if (credentials.kind !== 'token')
     throw new InputError(`${name} uses a password, so it has no token to replace`);
   const { token } = credentials;

@@ -1,6 +1,7 @@
 /** Chooses how `init` logs in to the cluster: with an existing token, or as root to create one. */
 
 import type { PveCredentials } from '../../../../../pve/http/login.ts';
+import { textOf } from '../../../../../util/advice.ts';
 import { InputError } from '../../../../../util/errors.ts';
 import { registerSecret } from '../../../../../util/redact.ts';
 import { readPasswordFile, ROOT_PAM } from '../../root-password.ts';
@@ -42,7 +43,7 @@ export async function obtainLogin(context: InitContext): Promise<InitLogin> {
       return token === null ? rootLogin(given, context) : tokenLogin(token);
     } catch (error) {
       if (!(error instanceof InputError)) throw error;
-      log(`${error.message}${error.hint === undefined ? '' : `; ${error.hint}`}`);
+      log(`${error.message}${error.hint === undefined ? '' : `; ${textOf(error.hint)}`}`);
     }
   }
 }

@@ -1,5 +1,7 @@
 /** Offers a remedy if a node's failure would cut off all alerts: another target, or a heartbeat. */
 
+import { textOf } from '../../../../../util/advice.ts';
+import { capitalize } from '../../../../../util/text.ts';
 import type { Loss } from '../../../../doctor/decide/dependencies/locate.ts';
 import {
   silentFailures,
@@ -37,7 +39,7 @@ export async function settleSilentFailures(
 
 export function silentFailureLines({ inventory, facts }: SetupDiagnosis): string[] {
   return silentFailures(inventory, facts).map(
-    (loss) => `${silentFailureText(loss)} ${silentFailureStep(loss)}.`,
+    (loss) => `${silentFailureText(loss)} ${capitalize(textOf(silentFailureStep(loss)))}.`,
   );
 }
 

@@ -1,5 +1,8 @@
 /** Offers the safe fixes of `doctor`, and a test restore. */
 
+import { INTERNAL } from '../../../../../model/internal.ts';
+import { isAction } from '../../../../../model/steps/actions.ts';
+import { argumentsOf, commandOf, type Step } from '../../../../../util/advice.ts';
 import { EXIT } from '../../../../../util/errors.ts';
 import { listed } from '../../../../../util/text.ts';
 import { FINDINGS } from '../../../../doctor/decide/facts.ts';
@@ -9,7 +12,10 @@ import { offerKeepers } from '../backups/keepers.ts';
 import { diagnoseSetup, testableGuests, type GuidedSetup, type SetupDiagnosis } from './setup.ts';
 
 /** Commands that are harmless and quick, and stop no guest. */
-const SAFE_FIX_COMMANDS = /^proxwarden (?:backup [\w-]+|init --rights(?: --cluster [\w-]+)?|unpause)$/;
+function isSafeFix(command: string | Step): command is Step {
+  if (typeof command === 'string') return false;
+  return isAction(command, 'backup', 'unpause') || (isAction(command, 'init') && 'rights' in command.flags);
+}
 
 /** Fixes what is safe to fix, then tests restores: of each guest in `added`, or else of the smallest one. */
 export async function fixAndTest(
@@ -70,17 +76,17 @@ async function offerFixes(
 ): Promise<boolean> {
   const { invocation, log } = context;
   const unfixed: string[] = [];
-  const fixes = new Set<string>();
+  const fixes = new Map<string, Step>();
   // The closing lines report a missing alert target, and the command for the other node of a mutual pair.
   const problems = diagnosis.findings
     .filter(({ id, level }) => level !== 'note' && id !== 'notify-none' && id !== 'instance-silent')
     // Two nodes whose owner lowers the votes after a failure are a normal setup.
     .filter(({ id, level }) => id !== 'quorum-fragile' || level === 'fail');
   for (const group of groupedFindings(problems)) {
-    const commands = group.flatMap((finding) => finding.commands);
+    const commands = group.flatMap((finding) => finding[INTERNAL]?.commands ?? finding.commands);
     const [first] = group;
     if (first === undefined) continue;
-    if (commands.length === 0 || !commands.every((command) => SAFE_FIX_COMMANDS.test(command))) {
+    if (commands.length === 0 || !commands.every(isSafeFix)) {
       const names = [...new Set(group.flatMap(({ name, kind }) => (name === kind ? [] : name)))];
       unfixed.push(`  ${FINDINGS[first.id][1]}${names.length === 0 ? '' : `: ${listed(names)}`}`);
       continue;
@@ -91,12 +97,12 @@ async function offerFixes(
         ? `\nA first backup is needed for ${listed(group.map(({ name }) => name))}.`
         : `\n${findingBlock(group, invocation.io.columns)}`,
     );
-    for (const command of commands) fixes.add(command);
+    for (const command of commands) fixes.set(commandOf(command), command);
   }
   if (fixes.size > 0) log('ProxWarden does this for you. A test restore follows.');
   const isAgreed =
     fixes.size > 0 && (result.isPlanned === true || (await askOrDefault(context, 'Fix this now?', true)));
-  if (isAgreed) for (const command of fixes) await run(command.split(' ').slice(1));
+  if (isAgreed) for (const step of fixes.values()) await run(argumentsOf(step));
   if (unfixed.length > 0) {
     log('\nAction required (`proxwarden doctor` shows the fixes):');
     for (const line of new Set(unfixed)) log(line);

@@ -6,7 +6,7 @@ import { giveUpCopy } from '../../../../../act/original/set-aside.ts';
 import { guardGroup, hasGuardComment } from '../../../../../decide/copies/ha-guard.ts';
 import {
   ASIDE_DIRECTORY,
-  setAsideCommand,
+  setAsideStep,
   type ConfigPlace,
 } from '../../../../../decide/leftovers/lost-disks.ts';
 import { guestLabel } from '../../../../../model/cluster/guest-kind.ts';
@@ -15,6 +15,7 @@ import { storageOf } from '../../../../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import { readMissingDisks } from '../../../../../observe/cluster/missing-disks.ts';
 import { readOfflineConfig } from '../../../../../observe/cluster/offline-configs.ts';
+import { textOf } from '../../../../../util/advice.ts';
 import { BlockedError } from '../../../../../util/errors.ts';
 import { listed } from '../../../../../util/text.ts';
 import type { Change } from '../plan.ts';
@@ -36,7 +37,7 @@ export async function oldConfigChanges(survey: Survey, owners: DiskOwners): Prom
     const what = `${guestLabel(place)}, an old copy of ${guest.name}, because ${why}`;
     if (cluster.shell === null) {
       context.log(
-        `Only root can give up ${what}. Run \`${setAsideCommand(place)}\` on a node, and \`proxwarden init\` again.`,
+        `Only root can give up ${what}. Run ${textOf(setAsideStep(place))} on a node, and \`proxwarden init\` again.`,
       );
       continue;
     }
