@@ -22,7 +22,10 @@ function sequence(all: readonly AdvicePart[]): Advice {
     const follows = parts.length > 0;
     for (const piece of pieces) {
       const last = parts.at(-1);
-      if (typeof piece !== 'string') parts.push(follows ? { ...piece, isUnconditional: undefined } : piece);
+      if (typeof piece !== 'string')
+        parts.push(
+          follows && piece.isUnconditional === true ? { ...piece, isUnconditional: undefined } : piece,
+        );
       else if (typeof last === 'string') parts[parts.length - 1] = last + piece;
       else parts.push(piece);
     }

@@ -8,7 +8,7 @@ import type { Hook } from '../../model/inventory/references.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { FailedError, trySyscall } from '../../util/errors.ts';
 import { redact } from '../../util/redact.ts';
-import { plainText } from '../../util/text.ts';
+import { foreignText } from '../../util/text.ts';
 import type { OperationContext } from './steps.ts';
 
 /**
@@ -42,7 +42,10 @@ export async function runHooks(
     });
     if (result.exitCode === 0) continue;
     // Redact before truncating, because a truncated secret would not be recognized.
-    const message = plainText(redact(result.stderr.trim() || result.stdout.trim()).split('\n')[0] ?? '', 200);
+    const message = foreignText(
+      redact(result.stderr.trim() || result.stdout.trim()).split('\n')[0] ?? '',
+      200,
+    );
     throw new FailedError(
       `hook ${hook.path} ${result.failure ?? (result.exitCode === null ? 'was killed by a signal' : `exited with code ${result.exitCode}`)}${message === '' ? '' : `: ${message}`}`,
     );

@@ -34,6 +34,7 @@ import type { Notifier } from '../../tell/notify/notifier.ts';
 import { openOutbox, usableOutbox } from '../../tell/notify/queue/outbox.ts';
 import type { OutboxEntry } from '../../tell/notify/queue/queue.ts';
 import { asPast } from '../../tell/notify/wording/at-delivery.ts';
+import { withNext } from '../../util/advice.ts';
 import { fileExists, isOnClusterFs, settleReplacements } from '../../util/cluster-files.ts';
 import { createDirectory } from '../../util/directory.ts';
 import { LockedError, StateError } from '../../util/errors.ts';
@@ -81,7 +82,8 @@ export async function settleWithCluster(context: NodeContext): Promise<void> {
 /** For a run that has failed, for example without an inventory or a token. The peer's guests may be waiting for this. */
 export async function settleWithoutSession(dir: string, { runtime, io }: Invocation): Promise<void> {
   if (quorateMembers(dir) === null) return;
-  const report: Reporter['report'] = (event) => printWarnings(io, event.kind === 'note' ? [event.text] : []);
+  const report: Reporter['report'] = (event) =>
+    printWarnings(io, event.kind === 'note' ? [withNext(event)] : []);
   await settleWithCluster({ runtime, state: openSharedState(dir, runtime, report), reporter: { report } });
 }
 

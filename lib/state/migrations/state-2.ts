@@ -32,7 +32,11 @@ function withSteps(need: unknown): unknown {
   const parts: unknown[] = [];
   let rest = data.next;
   for (const { kind, command, runOn, ...facts } of data.remedies) {
-    const step = { ...facts, harm: kind, runOn: runOn && { nodes: [runOn], isShown: false } };
+    const step = {
+      ...facts,
+      harm: kind,
+      ...(runOn === undefined ? {} : { runOn: { nodes: [runOn], isShown: false } }),
+    };
     const [before, ...after] = command === undefined ? [] : rest.split(`\`${command}\``);
     if (after.length === 0) parts.push({ ...step, byHand: '' });
     else parts.push(before, { ...step, line: command });

@@ -7,6 +7,7 @@ import { relative } from 'node:path';
 import { formatProblem, type InventoryProblem } from '../../inventory/problems.ts';
 import type { Event, Reporter } from '../../model/events.ts';
 import { stepLabel } from '../../model/step-names.ts';
+import { withNext } from '../../util/advice.ts';
 import { oneLine } from '../../util/text.ts';
 import { formatEvent } from './format.ts';
 
@@ -52,7 +53,7 @@ function annotation(event: Event): string | null {
   switch (event.kind) {
     case 'note':
       return event.level === 'warn'
-        ? annotationCommand('warning', event.container ?? 'ProxWarden', event.text)
+        ? annotationCommand('warning', event.container ?? 'ProxWarden', withNext(event))
         : null;
     case 'step-failed':
       return annotationCommand('warning', `${event.container}: ${stepLabel(event.step)} failed`, event.note);

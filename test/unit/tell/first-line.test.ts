@@ -200,3 +200,12 @@ test('the warning about missing nodes lasts until the last returns, and does not
   state.silent = {};
   assert.deepEqual(delays(), []);
 });
+
+test('the output of a hook gives a program no remedy', () => {
+  const text = 'hook before.sh exited with code 1: a stale copy is in the way; run `pct destroy 903` on pve1';
+  for (const status of ['cancelled', 'failed', 'error'] as const) {
+    const message = composeMessage([ended({ status, text })], NOW);
+    assert.match(message.text, /stale copy/);
+    assert.doesNotMatch(JSON.stringify(message.items), /903/);
+  }
+});

@@ -5,6 +5,7 @@ import { newestOnboot } from '../../../decide/backups/onboot.ts';
 import { parseTarget } from '../../../decide/copies/clusters-and-vmids.ts';
 import type { Copies } from '../../../decide/copies/find-copies.ts';
 import { nextEpoch, vmidInOtherCluster, vmidsOutside } from '../../../decide/copies/next-copy.ts';
+import { problemAdvice } from '../../../decide/copies/problem-advice.ts';
 import { placeManualRestore, type ManualPlacement } from '../../../decide/placement/manual-restore.ts';
 import {
   rootDigests,
@@ -169,13 +170,15 @@ async function assertCouldStart(
 /** The obstacles that are known before a backup and a target are chosen. */
 function assertMayStart(
   { name, mode }: ProtectedGuest,
-  { problems, pending }: Copies,
+  copies: Copies,
   current: Copy,
   observation: Observation,
 ): void {
+  const { problems, pending } = copies;
   if (problems.length > 0 || pending.length > 0)
     throw new BlockedError(
       `${name}: ${[...problems, ...pending.map((p) => `${guestLabel(p)} is an incomplete copy`)].join('; ')}`,
+      { hint: problems.length === 0 ? null : problemAdvice(copies).fix },
     );
   if (detailOfCopy(observation, current)?.status === 'running')
     throw new BlockedError(

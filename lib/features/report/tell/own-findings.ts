@@ -34,11 +34,12 @@ export function ownActions(
     });
   return warnings
     .filter(({ key }) => !shown.some(({ title }) => title === state.needs[`ahead ${key}`]?.title))
-    .map(({ key, title, text }) => ({
+    .map(({ key, title, text, next }) => ({
       since: now,
       container: null,
       title,
       text,
+      next,
       [INTERNAL]: claimsOf({ key: `ahead ${key}` }, 'present'),
     }));
 }
