@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { isDrillVmid } from '../../../lib/model/copies/drill.ts';
 import type { State } from '../../../lib/model/state/state.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import type { RandomWorld } from './worlds.ts';
 
@@ -18,7 +19,7 @@ export async function settle({ containers }: RandomWorld, stage: Stage, step: St
   for (const { name } of containers) {
     for (let alerts = 0; ; alerts += 1) {
       const need = openAlert(stage, name);
-      const advice = `${need?.next ?? ''} ${need?.text ?? ''}`;
+      const advice = `${textOf(need?.next ?? '')} ${need?.text ?? ''}`;
       const commands = [...advice.matchAll(SETTLES)].map(([, text = '']) => text);
       if (commands.length === 0 && !CONFLICT.test(advice)) break;
       assert.ok(alerts < ALERTS, `14: this advice does not settle ${name}: ${advice}`);

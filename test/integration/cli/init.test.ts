@@ -122,7 +122,7 @@ test('refuses a literal, missing or wrong token', async (t) => {
     assert.ok(
       error instanceof InputError && /specify the API token as env:NAME or file:PATH/.test(error.message),
     );
-    assert.ok(!`${error.message}${error.hint ?? ''}`.includes(SECRET));
+    assert.ok(!`${error.message}${textOf(error.hint ?? '')}`.includes(SECRET));
     return true;
   });
   await assert.rejects(run(dir, flags, null, {}), /the environment variable TOKEN.* is not set/);

@@ -9,6 +9,7 @@ import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import type { PveApi } from '../../../lib/pve/api.ts';
 import { RequestError } from '../../../lib/pve/http/failure.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import type { Clock } from '../../../lib/util/clock.ts';
 import { client, json, SECRET, serve } from '../../support/pve/harness.ts';
 import { rawServer } from './raw-server.ts';
@@ -180,7 +181,7 @@ for (const [name, { bytes, says }] of Object.entries(BAD))
     assert(read.result instanceof RequestError, `the client accepted it: ${String(read.result)}`);
     assert.match(read.result.message, says);
     assert.doesNotMatch(read.result.message, /\n|undefined|\[object|HPE_|UND_ERR/);
-    assert(!`${read.result.message}${read.result.hint ?? ''}`.includes(SECRET));
+    assert(!`${read.result.message}${textOf(read.result.hint ?? '')}`.includes(SECRET));
     assert.equal(read.requests, 1);
     const write = await answeredWith(bytes, start);
     assert(write.result instanceof RequestError);

@@ -9,6 +9,7 @@ import { test } from 'node:test';
 import * as z from 'zod';
 import { RequestError } from '../../../lib/pve/http/failure.ts';
 import { waitForTask } from '../../../lib/pve/task.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { PveError } from '../../../lib/util/errors.ts';
 import { count } from '../../support/contract/count.ts';
 import { client, jumpingClock, refuse, serve, json } from '../../support/pve/harness.ts';
@@ -39,7 +40,7 @@ async function sentenceOf(reply: Reply): Promise<string> {
   } catch (error) {
     assert(error instanceof RequestError, String(error));
     assert(!/\n|undefined|\$\d/.test(error.message), error.message);
-    return `${error.message}${error.hint === undefined ? '' : `\n    → ${error.hint}`}`.replaceAll(
+    return `${error.message}${error.hint === undefined ? '' : `\n    → ${textOf(error.hint)}`}`.replaceAll(
       server.endpoint,
       'https://pve1:8006',
     );

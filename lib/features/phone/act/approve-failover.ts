@@ -64,5 +64,5 @@ export async function recordConfirmation(
 function blockedError(guest: string, decision: Decision | undefined): BlockedError {
   const gate = blockingGate(decision?.gates ?? []);
   const why = gate === undefined ? (decision?.why ?? 'it is no longer monitored') : gate.evidence;
-  return new BlockedError(`${guest} cannot be failed over: ${why}`, { hint: gate?.flip ?? null });
+  return new BlockedError(`${guest} cannot be failed over: ${why}`, { hint: gate?.flip });
 }
