@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { story } from '../../compare/directed.ts';
+import { Player } from '../../compare/play.ts';
 import { URGENT } from '../../compare/steps.ts';
+import { storyOf } from '../../compare/story.ts';
 import { House } from '../../faults/random/boots/house.ts';
 
 const newest = ({ stage }: House) => stage.ntfy.received.at(-1) ?? assert.fail('no message');
@@ -79,3 +81,9 @@ for (const [setup, isPromised] of [
       assert.equal(commands.includes('proxwarden failover --node pve1'), !isPromised);
     },
   );
+
+test('the alarm of a blocked guest has its step, while the other guests of its node are moved', async () => {
+  const player = new Player(storyOf(2109));
+  await player.play();
+  assert.deepEqual(player.faults, []);
+});

@@ -11,6 +11,7 @@ import type { Kind } from '../../../lib/tell/notify/facts/catalogue.ts';
 import { stepOf } from '../../../lib/tell/notify/facts/items.ts';
 import { createNotice, type Notice } from '../../../lib/tell/notify/facts/notices.ts';
 import { applyNotice, type Incidents } from '../../../lib/tell/notify/incidents/incident.ts';
+import { awaitsStep } from '../../../lib/tell/notify/incidents/news.ts';
 import { reasonToSend } from '../../../lib/tell/notify/incidents/reason.ts';
 import type { Standing } from '../../../lib/tell/notify/incidents/standing.ts';
 import { advice, type Advice, type Step } from '../../../lib/util/advice.ts';
@@ -223,4 +224,33 @@ test('the all-clear replaces the end of an automatic attempt, but not the answer
   const roleOf = (more: Partial<Notice>, incidents: Incidents = { web: { sent: {} } }) =>
     applyNotice(incidents, notice('failed', 0, { topic: 'failover', step: MOVE, ...more }), state);
   assert.deepEqual([roleOf({}), roleOf({ isAnswer: true }), roleOf({}, {})], ['event', 'own', 'own']);
+});
+
+test('other advice waits for two minutes after the step that its message would repeat', () => {
+  const state = { ...emptyState(), recentRuns: [ago(3), ago(2), ago(1), NOW] };
+  const phone = {
+    name: 'phone',
+    topics: ['down', 'up', 'failover', 'needs-person'],
+    via: { kind: 'proxmox' },
+  } as const;
+  const waits = (minutes: number, more: Partial<Notice>): boolean =>
+    awaitsStep(
+      notice('node-back', 0, { container: 'db', urgency: 'info', ...more }),
+      { web: { ...asking(MOVE, 9), polledAt: NOW, sent: { phone: asked(MOVE, minutes) } } },
+      phone,
+      { state, running: [], now: NOW },
+    );
+  const next = advice`run ${proxwarden('failback', 'db')}`;
+  assert.deepEqual(
+    [waits(1, { next }), waits(3, { next }), waits(1, {}), waits(1, { next, urgency: 'urgent' })],
+    [true, false, false, false],
+  );
+});
+
+test('a finding without advice is no further alarm, but one with advice is', () => {
+  const state = emptyState();
+  state.containers['web'] = { ...emptyGuestState(), down: true };
+  const roleWith = (more: Partial<Notice>) =>
+    applyNotice({ web: { sent: {} } }, notice('down', 0, { key: `container web ${NOW}`, ...more }), state);
+  assert.deepEqual([roleWith({}), roleWith({ next: advice`unlock it` })], ['aside', 'own']);
 });

@@ -25,7 +25,8 @@ export async function approveFailover(
   const begun = context.operations
     .recent()
     .operations.filter(
-      (op) => op.kind === 'failover' && Math.max(op.createdAt, op.data.verifiedAt ?? 0) >= acceptedAt,
+      (op) =>
+        op.kind === 'failover' && Math.max(op.createdAt, op.data.verifiedAt ?? op.createdAt) >= acceptedAt,
     );
   const left = moves.filter(({ guest }) => !begun.some(({ container }) => container === guest));
   if (left.length === 0) return [];

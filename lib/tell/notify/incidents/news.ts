@@ -136,14 +136,10 @@ export function buriedSteps(
     const need = getOwn(state.needs, key ?? '');
     if (key !== undefined && (need === undefined || need.dormant === true)) return [];
     const notice = stepNotice(asking, comparison, false, progress);
-    const isNews = last?.step === undefined || !asksNothingNew(step, last.step);
-    if (isNews && !standing.isPaused) return [notice];
-    return [
-      {
-        ...(key === undefined ? { ...stillDown(guest, text, now), step, next } : notice),
-        urgency: 'warning',
-      },
-    ];
+    if (!standing.isPaused && (last?.step === undefined || !asksNothingNew(step, last.step))) return [notice];
+    // A failed operation is reported once.
+    if (key === undefined) return [{ ...stillDown(guest, text, now), step, next }];
+    return [{ ...notice, urgency: 'warning' }];
   });
   // The guests of one alert share its notice.
   return [...new Map(steps.map((notice) => [notice.key, notice])).values()];

@@ -192,36 +192,19 @@ function openAlerts(state: State, busy: ReadonlySet<string>): OpenAlert[] {
       (about?.kind === 'unreachable' && next === undefined) ||
       (kind === 'sight' && [...(about?.guests ?? []), ...parts].some((name) => busy.has(name)));
     if (toldAt === null || dormant === true || !isListed || isOutdated) return [];
-    // A dangerous step, a choice or the way out of an outage is safe only beside its reasons.
-    const isHarmless = !isHarmful(next) && need.step === undefined && !hasOpenChoice(state, container);
+    // A harmful step or a choice is safe only beside its reasons.
+    const isHarmless = !isHarmful(next) && about?.kind !== 'two-versions';
     return { ...need, ...(about && worded(container, about)), next: isHarmless ? next : undefined };
   });
   return groupMessages(sent).map((group) => ({ title: groupHeadline(group), next: nextSteps(group.all)[0] }));
 }
 
-function hasOpenChoice({ needs }: State, guest: string | null): boolean {
-  return Object.values(needs).some(
-    ({ container, about, dormant }) =>
-      container === guest && about?.kind === 'two-versions' && dormant !== true,
-  );
-}
-
-/** A guest that passes its checks gets no all-clear while the operator must choose between two versions of it. */
-export function unlessChoiceIsOpen(notice: Notice, readState: () => State | undefined): Notice {
-  const state = notice.topic === 'up' ? readState() : undefined;
-  return state !== undefined && hasOpenChoice(state, notice.container)
-    ? { ...notice, follows: 'needs-person', joins: undefined }
-    : notice;
-}
-
 /** The alert of a pause or a maintenance stays until the next run. */
 function hasBeenLifted({ paused, maintenance, containers, lastRunAt }: State, key: string): boolean {
-  // This alert outlasts its cause, so that it is not sent again each night.
-  if (kindOf(key) === 'slow')
-    return (
-      lastRunAt === null || currentSlowness(containers[conditionOf(key)?.name ?? ''], lastRunAt) === undefined
-    );
   const { kind, name = '' } = conditionOf(key) ?? {};
+  // This alert outlasts its cause, so that it is not sent again each night.
+  if (kind === 'slow')
+    return lastRunAt === null || currentSlowness(containers[name], lastRunAt) === undefined;
   return kind === 'paused' ? paused === null : kind === 'maintenance' && !Object.hasOwn(maintenance, name);
 }
 

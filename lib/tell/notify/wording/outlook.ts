@@ -10,11 +10,11 @@ import { INTERNAL } from '../../../model/internal.ts';
 import { advice, joinAdvice } from '../../../util/advice.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
+import { MINUTE_MS } from '../../../util/units.ts';
 import type { Kind } from '../facts/catalogue.ts';
 import { needKeyOf, worded, type Notice } from '../facts/notices.ts';
 import { isAfter, latest, type Progress } from '../facts/progress.ts';
 import { guestsOf, isCoveredBy } from '../incidents/incident.ts';
-import { SETTLE_MS } from '../incidents/reason.ts';
 
 const ARRIVED: ReadonlySet<string> = new Set<Kind>(['up-again', 'unverified', 'moved', 'failed-back']);
 
@@ -29,7 +29,7 @@ export function withOutlook(notice: Notice, progress: Progress): Notice {
   return rules.reduce((each, rule) => rule(each, progress), notice);
 }
 
-/** An alert about a cluster is repeated for a guest that fails long after it began, and then names that guest. */
+/** An alert about a cluster is repeated for a guest that was healthy after it began, and then names that guest. */
 function withLaterFailures(notice: Notice, { state: { needs, containers } }: Progress): Notice {
   const { about, title, text } = notice;
   const since = needs['sight']?.since;
@@ -41,7 +41,7 @@ function withLaterFailures(notice: Notice, { state: { needs, containers } }: Pro
   )
     return notice;
   const guests = guestsOf(notice).filter((name) =>
-    isAfter(getOwn(containers, name)?.firstFailureAt, since + SETTLE_MS),
+    isAfter(getOwn(containers, name)?.lastHealthyAt, since + MINUTE_MS),
   );
   return guests.length === 0
     ? notice
@@ -115,15 +115,20 @@ function withRecovery(notice: Notice, { state, running, decisions }: Progress): 
   if (op?.kind === 'failover' || arrivals.has(container))
     return adding({ ...ofNode, recovery: 'failover', dueAt: arrivals.get(container) });
   if (op?.kind === 'restart' || op?.kind === 'start') return adding({ recovery: 'restart' });
-  if (topic !== 'down') return notice;
-  if (decision?.kind !== 'wait' || !isStored(decision, state)) return notice;
+  if (decision === undefined || !isStored(decision, state)) return notice;
+  const stop = stoppingGate(decision);
+  // With rare runs, an alarm does not wait for the condition that has its step.
+  const need = getOwn(state.needs, `container ${container}`);
+  const isRaised = need !== undefined && need.dormant !== true;
+  if (decision.kind === 'blocked' && stop !== undefined && notice.next === undefined && !isRaised)
+    return { ...notice, next: stop.flip ?? undefined, text: `${notice.text}; ${stop.evidence}` };
+  if (decision.kind !== 'wait') return notice;
   if (isQueued(decision)) return adding({ ...ofNode, recovery: 'failover' });
-  const wait = stoppingGate(decision);
   // Only a guest that ProxWarden may recover passes the gate `auto`.
-  if (wait === undefined || !decision.gates.some(({ gate, ok }) => gate === 'auto' && ok)) return notice;
+  if (stop === undefined || !decision.gates.some(({ gate, ok }) => gate === 'auto' && ok)) return notice;
   const ends = decision.gates.flatMap((gate) => (gate.ok ? [] : [gate[INTERNAL]?.dueAt]));
   return ends.includes(undefined)
-    ? { ...adding({ ...ofNode, recovery: 'wait' }), text: `${wait.evidence}; ${notice.text}` }
+    ? { ...adding({ ...ofNode, recovery: 'wait' }), text: `${stop.evidence}; ${notice.text}` }
     : adding({ ...ofNode, recovery: 'wait', dueAt: latest(...ends) });
 }
 
