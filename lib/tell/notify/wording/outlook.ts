@@ -5,7 +5,7 @@ import { startElsewhereAdvice } from '../../../decide/requests/batch-request.ts'
 import { expectedArrivals } from '../../../decide/times/forecast.ts';
 import type { About } from '../../../model/about.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
-import type { Decision } from '../../../model/decision.ts';
+import type { Decision, Gate } from '../../../model/decision.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import { advice, joinAdvice } from '../../../util/advice.ts';
 import { getOwn } from '../../../util/lists.ts';
@@ -117,11 +117,7 @@ function withRecovery(notice: Notice, { state, running, decisions }: Progress): 
   if (op?.kind === 'restart' || op?.kind === 'start') return adding({ recovery: 'restart' });
   if (decision === undefined || !isStored(decision, state)) return notice;
   const stop = stoppingGate(decision);
-  // With rare runs, an alarm does not wait for the condition that has its step.
-  const need = getOwn(state.needs, `container ${container}`);
-  const isRaised = need !== undefined && need.dormant !== true;
-  if (decision.kind === 'blocked' && stop !== undefined && notice.next === undefined && !isRaised)
-    return { ...notice, next: stop.flip ?? undefined, text: `${notice.text}; ${stop.evidence}` };
+  if (decision.kind === 'blocked') return withObstacle(notice, stop, state);
   if (decision.kind !== 'wait') return notice;
   if (isQueued(decision)) return adding({ ...ofNode, recovery: 'failover' });
   // Only a guest that ProxWarden may recover passes the gate `auto`.
@@ -130,6 +126,14 @@ function withRecovery(notice: Notice, { state, running, decisions }: Progress): 
   return ends.includes(undefined)
     ? { ...adding({ ...ofNode, recovery: 'wait' }), text: `${stop.evidence}; ${notice.text}` }
     : adding({ ...ofNode, recovery: 'wait', dueAt: latest(...ends) });
+}
+
+/** With rare runs, an alarm does not wait for the condition that has its step. */
+function withObstacle(notice: Notice, gate: Gate | undefined, { needs }: Progress['state']): Notice {
+  const need = getOwn(needs, `container ${notice.container}`);
+  if (gate === undefined || notice.next !== undefined || (need !== undefined && need.dormant !== true))
+    return notice;
+  return { ...notice, next: gate.flip ?? undefined, text: `${notice.text}; ${gate.evidence}` };
 }
 
 /** After a shutdown, a node's guests have grace periods that end at different times. */
