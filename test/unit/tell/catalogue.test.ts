@@ -2,13 +2,14 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { StoredAbout } from '../../../lib/model/about.ts';
 import { CONDITION_KINDS } from '../../../lib/model/conditions.ts';
 import type { Event } from '../../../lib/model/events.ts';
 import { INTERNAL } from '../../../lib/model/internal.ts';
 import { proxwarden } from '../../../lib/model/steps/actions.ts';
 import { onNode, toRun } from '../../../lib/model/steps/steps.ts';
 import { noticeOf } from '../../../lib/tell/notify/events/event-notices.ts';
-import { KINDS, titleOf } from '../../../lib/tell/notify/facts/catalogue.ts';
+import { titleOf, WORDINGS } from '../../../lib/tell/notify/facts/catalogue.ts';
 import { withHost } from '../../../lib/tell/notify/facts/message.ts';
 import { Notice, type Alert } from '../../../lib/tell/notify/facts/notices.ts';
 import { reconcileAlerts } from '../../../lib/tell/notify/ledger/reconcile-alerts.ts';
@@ -64,13 +65,12 @@ test('a downtime whose start was not seen is stated as an upper limit', () => {
 test('every title fits a lock screen without being cut, however many guests it is about', () => {
   const many = Array.from({ length: 12 }, (_, n) => `homeassistant${n}`);
   for (const guests of [['web'], many]) {
-    for (const kind of KINDS)
-      assert.match(titleOf({ kind, guests, name: 'home/pve1', to: 'pve2' }) ?? '', /^[^…]{1,50}$/);
+    for (const kind of Object.keys(WORDINGS)) {
+      const about = StoredAbout.parse({ kind, guests, name: 'home/pve1', to: 'pve2' });
+      assert.match(titleOf(about ?? assert.fail(kind)), /^[^…]{1,50}$/);
+    }
     for (const kind of CONDITION_KINDS)
-      assert.match(
-        titleOf({ kind, guests, name: 'home/pve1', state: 'resolved' }) ?? '',
-        /^Resolved: [^…]{1,40}$/,
-      );
+      assert.match(titleOf({ kind, guests, name: 'home/pve1', state: 'resolved' }), /^Resolved: [^…]{1,40}$/);
   }
 });
 

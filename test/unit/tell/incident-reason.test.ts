@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { withFacts, type Kind } from '../../../lib/model/about.ts';
 import { Operation } from '../../../lib/model/operation.ts';
 import { idOf, type OwnerStep } from '../../../lib/model/owner-step.ts';
 import { emptyGuestState, emptyState } from '../../../lib/model/state/empty-state.ts';
 import { proxwarden } from '../../../lib/model/steps/actions.ts';
 import { guestStep, onNode, toRun } from '../../../lib/model/steps/steps.ts';
-import type { Kind } from '../../../lib/tell/notify/facts/catalogue.ts';
 import { stepOf } from '../../../lib/tell/notify/facts/items.ts';
 import { createNotice, type Notice } from '../../../lib/tell/notify/facts/notices.ts';
 import { applyNotice, type Incidents } from '../../../lib/tell/notify/incidents/incident.ts';
@@ -31,7 +31,7 @@ const MOUNT = stepOf('make the backup storage available again', 'backup');
 const NODE = stepOf(toRun(proxwarden('failover', [], { node: 'pve1' })), '', { failedNode: 'home/pve1' });
 
 const notice = (kind: Kind, minutes: number, more: Partial<Notice> = {}): Notice => ({
-  ...createNotice(ago(minutes), 'needs-person', 'urgent', 'web', { kind }, ''),
+  ...createNotice(ago(minutes), 'needs-person', 'urgent', 'web', withFacts({ kind: 'down' }, { kind }), ''),
   ...more,
 });
 /** A condition that has had this step for that many minutes. */

@@ -1,11 +1,11 @@
 /** Sends a message through the notification system of the node that ProxWarden runs on (docs/dev/proxmox.md). */
 
+import type { Kind } from '../../../model/about.ts';
 import type { ExecResult, Runtime } from '../../../model/runtime.ts';
 import { shellStep } from '../../../model/steps/steps.ts';
 import { textOf } from '../../../util/advice.ts';
 import { FailedError } from '../../../util/errors.ts';
 import { foreignText } from '../../../util/text.ts';
-import type { Kind } from '../facts/catalogue.ts';
 import type { Message } from '../facts/message.ts';
 import type { Notice } from '../facts/notices.ts';
 import type { OutboxEntry } from '../queue/queue.ts';

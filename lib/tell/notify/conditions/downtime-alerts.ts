@@ -24,7 +24,6 @@ import { advice, type Advice } from '../../../util/advice.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
-import type { Kind } from '../facts/catalogue.ts';
 import { stepOf } from '../facts/items.ts';
 import { HOLD_MS, type Alert } from '../facts/notices.ts';
 import { progressText } from '../facts/progress.ts';
@@ -60,7 +59,7 @@ export function withDowntime(alerts: readonly Alert[], result: RunResult, presen
     if (maintenanceGate({ state, observation, container, current, now }) !== null) return [];
     const { verdict, firstFailureAt } = record;
     const op = running.find((each) => each.container === container && each.kind === 'failover');
-    const alert = (kind: Kind, text: string, next: Advice): Alert => ({
+    const alert = (kind: 'stopped' | 'unprotected' | 'maybe-down', text: string, next: Advice): Alert => ({
       key: `down ${container}`,
       container,
       about: { kind },

@@ -13,6 +13,7 @@ import { knownOffline } from '../../../decide/health/verdict.ts';
 import { waitsForPeer } from '../../../decide/mutual/instances.ts';
 import { isAwaitingPeer } from '../../../decide/mutual/silent-peer.ts';
 import { decideByHand, nodesDown } from '../../../decide/requests/node-down.ts';
+import type { Kind } from '../../../model/about.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { Decision } from '../../../model/decision.ts';
 import { INTERNAL } from '../../../model/internal.ts';
@@ -24,7 +25,6 @@ import type { GuestState, State } from '../../../model/state/state.ts';
 import { proxwarden } from '../../../model/steps/actions.ts';
 import { advice, withNext } from '../../../util/advice.ts';
 import { addTo } from '../../../util/lists.ts';
-import type { Kind } from '../facts/catalogue.ts';
 import { stepOf } from '../facts/items.ts';
 import { worded, type Alert } from '../facts/notices.ts';
 import {

@@ -166,10 +166,7 @@ function noWitnessAlert(
   return {
     key: `boot-hold ${node}`,
     container: null,
-    about: {
-      ...(areUp ? { kind: 'unprotected', guests: names } : {}),
-      ...(peerGuests.length === 0 ? {} : lastBackupOf(state, peerGuests, observation.at)),
-    },
+    about: areUp ? { kind: 'unprotected', guests: names } : {},
     text: `${node} has booted without ${others}, and cannot rule out a failover of its guests${reasons.length === 0 ? '' : `, because ${listed(reasons)}`}${areUp || names.length === 0 ? '' : `. Waiting: ${listed(names, LIST_MAX)}`}${down}${held.some(({ starter }) => starter === 'node') ? noJobsOn(node) : ''}`,
     next: next ?? undefined,
     parts: names,

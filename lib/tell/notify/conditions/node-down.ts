@@ -10,6 +10,7 @@ import { MAX_READ_AGE_MS } from '../../../decide/proof/evidence.ts';
 import { failOver, ifFailed } from '../../../decide/remedies/failed-node.ts';
 import { losslessRecovery } from '../../../decide/remedies/shared-disks.ts';
 import type { NodeDown } from '../../../decide/requests/node-down.ts';
+import type { About } from '../../../model/about.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
 import type { Decision, FailoverAction } from '../../../model/decision.ts';
@@ -20,7 +21,6 @@ import { subjectsOf } from '../../../model/steps/remedy.ts';
 import { advice, type Advice } from '../../../util/advice.ts';
 import { counted, listed } from '../../../util/text.ts';
 import { MINUTE_MS, formatMoment, formatSpan } from '../../../util/units.ts';
-import type { KnownAbout } from '../facts/catalogue.ts';
 import { worded, type Alert } from '../facts/notices.ts';
 
 /** One guest's part of the alert. All guests of the node share the title and command, so they form one message. */
@@ -120,7 +120,10 @@ export function withFailedNode<T extends Blocked>(
 }
 
 /** The evidence is about the node, so its guests share it. Their newest backups show what a failover would lose. */
-function awaitingProof({ backups }: Situation['observation'], decision: Decision): Partial<KnownAbout> {
+function awaitingProof(
+  { backups }: Situation['observation'],
+  decision: Decision,
+): Pick<About, 'omitted' | 'backupAt'> {
   const { cluster, vmid } = decision.current ?? {};
   const { summary } = gateCause(stoppingGate(decision), 'unproven') ?? {};
   const own = backups.filter(

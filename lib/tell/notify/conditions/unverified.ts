@@ -7,7 +7,6 @@ import { conditionOf, type Condition } from '../../../model/conditions.ts';
 import type { Need } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
 import { DAY_MS } from '../../../util/units.ts';
-import { isKnown } from '../facts/catalogue.ts';
 import type { Alert } from '../facts/notices.ts';
 
 interface Poll {
@@ -35,11 +34,11 @@ export function withUnverifiedFindings(needs: State['needs']): State['needs'] {
   const entries = Object.entries(needs).map(([key, need]): [string, Need] => {
     if (conditionOf(key)?.kind !== 'ahead') return [key, need];
     const { next: _next, ...known } = need;
-    const { text, about } = unverifiedAlert(
-      { ...need, key: 'ahead' },
-      'this node cannot run the daily check now',
-    );
-    return [key, { ...known, text, about: need.about && { ...need.about, ...about }, isUnknown: true }];
+    const { text } = unverifiedAlert({ ...need, key: 'ahead' }, 'this node cannot run the daily check now');
+    return [
+      key,
+      { ...known, text, about: need.about && { ...need.about, state: 'unknown' }, isUnknown: true },
+    ];
   });
   return Object.fromEntries(entries);
 }
@@ -63,7 +62,7 @@ export function unverifiedAlert(
     key,
     container,
     title,
-    about: about !== undefined && isKnown(about) ? { ...about, state: 'unknown' } : null,
+    about: about === undefined ? null : { ...about, state: 'unknown' },
     text,
     parts,
     isAboutCopies,

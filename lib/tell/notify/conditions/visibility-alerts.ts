@@ -11,6 +11,7 @@ import { isQuorumLossPlanned } from '../../../decide/nodes/view-problems.ts';
 import { failOverIfFailed } from '../../../decide/remedies/lost-node.ts';
 import { continueManually } from '../../../decide/remedies/safeguards.ts';
 import { losslessRecovery } from '../../../decide/remedies/shared-disks.ts';
+import type { About } from '../../../model/about.ts';
 import { isEndpointOfNode, nodeKey } from '../../../model/cluster/node-key.ts';
 import { lacksStatistics } from '../../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
@@ -21,7 +22,6 @@ import { onNode, shellStep } from '../../../model/steps/steps.ts';
 import { advice, textOf } from '../../../util/advice.ts';
 import { listed } from '../../../util/text.ts';
 import { DAY_MS } from '../../../util/units.ts';
-import type { KnownAbout } from '../facts/catalogue.ts';
 import type { Alert } from '../facts/notices.ts';
 import { failedNode, unlistedText } from './node-down.ts';
 
@@ -102,7 +102,7 @@ export function visibilityAlerts(
       ? UNKNOWN_QUORUM_DELAY_MS
       : ALERT_DELAY_MS;
   const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
-  const about: KnownAbout = blind ? aboutVisibility(state, observation, problems) : { kind: 'impaired' };
+  const about: About = blind ? aboutVisibility(state, observation, problems) : { kind: 'impaired' };
   const details = [...texts, ...missedBackupsText({ state, observation })];
   return texts.length === 0
     ? []
@@ -129,7 +129,7 @@ export function visibilityAlerts(
 function stepWithoutCanaries(
   { state, observation }: Pick<RunResult, 'state' | 'observation'>,
   inventory: Inventory,
-  about: KnownAbout,
+  about: About,
 ): Partial<Alert> {
   const peer = peerOf(inventory, ownMember(inventory)?.cluster ?? '');
   if (peer == null || about.kind !== 'unreachable') return {};
@@ -185,7 +185,7 @@ function aboutVisibility(
   { containers, inconclusive, clusters: known }: RunResult['state'],
   { clusters }: RunResult['observation'],
   problems: RunResult['problems'],
-): KnownAbout {
+): About {
   const name = problems.find(({ withoutApi }) => withoutApi !== undefined)?.withoutApi;
   if (name !== undefined) return { kind: 'no-api', name };
   const views = Object.values(clusters);

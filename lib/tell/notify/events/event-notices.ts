@@ -1,13 +1,13 @@
 /** Builds the notices for the events of a run. Pure. */
 
 import { outageText } from '../../../decide/times/cost.ts';
+import type { About } from '../../../model/about.ts';
 import { conditionOf } from '../../../model/conditions.ts';
 import type { Event } from '../../../model/events.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import { proxwarden } from '../../../model/steps/actions.ts';
 import { advice } from '../../../util/advice.ts';
 import { formatMoment } from '../../../util/units.ts';
-import type { KnownAbout } from '../facts/catalogue.ts';
 import { createNotice, failbackAdvice, type Notice, type Urgency } from '../facts/notices.ts';
 import { answersNotice, endedNotice, startedNotice } from './operation-notices.ts';
 
@@ -77,7 +77,7 @@ export function noticeOf(event: Event, at: number): Notice | null {
 function withoutChecks({
   reason,
   [INTERNAL]: more,
-}: Extract<Event, { kind: 'availability' }>): Pick<KnownAbout, 'omitted'> {
+}: Extract<Event, { kind: 'availability' }>): Pick<About, 'omitted'> {
   const checks = reason.indexOf('; ');
   return more?.isNodeOffline === true && checks !== -1 ? { omitted: [reason.slice(checks)] } : {};
 }
@@ -128,7 +128,7 @@ function reconciledNotice(
   { container, text, oldCopy, [INTERNAL]: more }: Extract<Event, { kind: 'reconciled' }>,
   at: number,
 ): Notice {
-  const notice = (urgency: Urgency, about: KnownAbout, details: string): Notice =>
+  const notice = (urgency: Urgency, about: About, details: string): Notice =>
     createNotice(at, 'returned', urgency, container, about, details);
   if (oldCopy === undefined)
     return notice('info', { kind: more?.isTidying === true ? 'tidied' : 'corrected' }, `done: ${text}`);
@@ -144,7 +144,7 @@ function reconciledNotice(
       ...notice('warning', { kind: 'old-copy-stopped' }, `${old} was running and has been stopped`),
       ...step,
     };
-  const about: KnownAbout = wasAway ? { kind: 'node-back', name: node } : { kind: 'old-copy-kept' };
+  const about: About = wasAway ? { kind: 'node-back', name: node } : { kind: 'old-copy-kept' };
   return {
     ...(oldCopy.isReplaced === true
       ? notice('info', { ...about, guests: wasAway ? [] : undefined }, STILL_LISTED)

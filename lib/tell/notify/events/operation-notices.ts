@@ -4,12 +4,12 @@ import { repairSteps } from '../../../act/failover/vmid-advice.ts';
 import { arrivalOf, resultingCopy } from '../../../act/operation/end.ts';
 import { failoverCost } from '../../../decide/times/cost.ts';
 import { startedText } from '../../../decide/times/estimates.ts';
+import type { About } from '../../../model/about.ts';
 import type { Arrival, Event } from '../../../model/events.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import type { Operation } from '../../../model/operation.ts';
 import { endingOf, type Ending } from '../../../model/step-names.ts';
 import { joinAdvice } from '../../../util/advice.ts';
-import type { KnownAbout } from '../facts/catalogue.ts';
 import { stepOf } from '../facts/items.ts';
 import { createNotice, UP_DELAY_MS, type Notice, type Urgency } from '../facts/notices.ts';
 
@@ -109,7 +109,7 @@ function setbackOf({ of, status, next, [INTERNAL]: ending }: Ended): Pick<Notice
   };
 }
 
-function aboutEnd(event: Ended): KnownAbout {
+function aboutEnd(event: Ended): About {
   const { of, status, failback, [INTERNAL]: ending } = event;
   const name = failback === true ? 'failback' : ending?.isPlanned === true ? 'move' : of;
   const hasFailed = (ending?.statusLabel ?? status) !== status;
@@ -126,7 +126,7 @@ function aboutEnd(event: Ended): KnownAbout {
   return { kind: of === 'start' && ending?.wasDown === false ? 'started' : recoveryKind(ending) };
 }
 
-function recoveryKind(ending: Pick<Ending, 'isUnverified'> | undefined): KnownAbout['kind'] {
+function recoveryKind(ending: Pick<Ending, 'isUnverified'> | undefined): 'unverified' | 'up-again' {
   return ending?.isUnverified === true ? 'unverified' : 'up-again';
 }
 
@@ -150,7 +150,7 @@ function aboutArrival({
   lostMs,
   backupAt,
   [INTERNAL]: ending,
-}: Result): KnownAbout {
+}: Result): About {
   const hasMoved = isStopped === true || ending?.isPlanned === true;
   return {
     kind: failback === true ? 'failed-back' : hasMoved ? 'moved' : recoveryKind(ending),

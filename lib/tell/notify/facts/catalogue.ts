@@ -1,6 +1,6 @@
 /** Words each kind of notification from its facts. A title says what the owner has lost or regained. Pure. */
 
-import type { About } from '../../../model/about.ts';
+import type { About, AnyFacts, Kind } from '../../../model/about.ts';
 import type { ConditionKind } from '../../../model/conditions.ts';
 import { proxwarden } from '../../../model/steps/actions.ts';
 import { toRun } from '../../../model/steps/steps.ts';
@@ -25,7 +25,7 @@ export const RESOLVED = 'Resolved: ';
 /** The start of the title of an alert that ended before its delivery. */
 export const EARLIER = 'Earlier: ';
 
-interface Facts extends Omit<About, 'guests' | 'name'> {
+interface Facts extends Omit<AnyFacts, 'guests' | 'name'> {
   /** `hass and web`, or `5 guests` where the names do not fit. */
   readonly guests: string;
   /** `its guest web`, or `5 guests`; empty: there are none. */
@@ -350,17 +350,7 @@ const EVENTS = {
   gap: { title: () => 'ProxWarden is running again after a gap' },
 } as const satisfies Record<string, Wording>;
 
-export type Kind = ConditionKind | keyof typeof CAUSES | keyof typeof EVENTS;
-/** The facts of a new notification. */
-export type KnownAbout = About & { readonly kind: Kind };
-
-const WORDINGS: Readonly<Record<string, Wording & Partial<Alarm>>> = { ...ALARMS, ...CAUSES, ...EVENTS };
-
-export const KINDS: readonly string[] = Object.keys(WORDINGS);
-
-export function isKnown(about: About): about is KnownAbout {
-  return Object.hasOwn(WORDINGS, about.kind);
-}
+export const WORDINGS: Readonly<Record<Kind, Wording & Partial<Alarm>>> = { ...ALARMS, ...CAUSES, ...EVENTS };
 
 /** A quick failover may be the first message about its outage. */
 function cause({ name }: Facts): string {
@@ -414,11 +404,9 @@ function factsOf({ guests = [], name = '', ...about }: About, most = 6): Facts {
   };
 }
 
-/** Names as many guests as fit into `room`. Undefined: the kind is unknown. */
-export function titleOf(about: About, room = TITLE_MAX): string | undefined {
-  const wording = getOwn(WORDINGS, about.kind);
-  if (wording === undefined) return undefined;
-  const { state } = about;
+/** Names as many guests as fit into `room`. */
+export function titleOf(about: About, room = TITLE_MAX): string {
+  const [wording, { state }] = [WORDINGS[about.kind], about];
   const word = state === 'resolved' || state === 'ended' ? (wording.over ?? wording.title) : wording.title;
   const prefix = state === 'resolved' ? RESOLVED : state === 'past' ? EARLIER : '';
   const titleWith = (most: number): string => `${prefix}${word(factsOf(about, most))}`;
@@ -427,7 +415,7 @@ export function titleOf(about: About, room = TITLE_MAX): string | undefined {
 
 /** The step for a warning or an alarm that names none; null: ProxWarden handles it. */
 export function defaultStep(about: About | undefined): Advice | null {
-  const todo = about?.state === undefined ? getOwn(WORDINGS, about?.kind ?? '')?.todo : undefined;
+  const todo = about !== undefined && about.state === undefined ? WORDINGS[about.kind].todo : undefined;
   return about === undefined || todo === undefined ? SEE_STATUS : todo(factsOf(about));
 }
 
@@ -441,8 +429,7 @@ export function lastResort(about: About | undefined): Advice {
 
 /** Empty unless the condition is known to be present, or has cost a downtime. */
 export function effectOf(about: About, now: number, each: readonly About[]): string[] {
-  const effect =
-    about.state === undefined || about.kind === 'up' ? getOwn(WORDINGS, about.kind)?.effect : undefined;
+  const effect = about.state === undefined || about.kind === 'up' ? WORDINGS[about.kind].effect : undefined;
   return [effect?.(factsOf(about), now, each) ?? []].flat().flatMap((line) => line.trim() || []);
 }
 
@@ -452,9 +439,9 @@ export function riskOf(about: About): string | undefined {
 }
 
 export function joinsNodes({ kind }: About): boolean {
-  return getOwn(WORDINGS, kind)?.joinsNodes === true;
+  return WORDINGS[kind].joinsNodes === true;
 }
 
 export function quotesTitle({ kind, state }: About): boolean {
-  return getOwn(WORDINGS, kind)?.quotesTitle === true && (state === undefined || state === 'unknown');
+  return WORDINGS[kind].quotesTitle === true && (state === undefined || state === 'unknown');
 }

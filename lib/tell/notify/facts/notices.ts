@@ -1,7 +1,7 @@
 /** A notice is one fact for a message. An alert is a condition, which becomes a notice when it is due. Pure. */
 
 import * as z from 'zod';
-import { StoredAbout, type About } from '../../../model/about.ts';
+import { StoredAbout, withFacts, type About } from '../../../model/about.ts';
 import { conditionOf, type ConditionKey } from '../../../model/conditions.ts';
 import type { Topic } from '../../../model/inventory/notify.ts';
 import { Claim } from '../../../model/items.ts';
@@ -11,7 +11,7 @@ import type { State } from '../../../model/state/state.ts';
 import { StoredAdvice } from '../../../model/steps/stored.ts';
 import { advice, type Advice, type Step } from '../../../util/advice.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
-import { titleOf, type KnownAbout } from './catalogue.ts';
+import { titleOf } from './catalogue.ts';
 import { claimsOf } from './items.ts';
 
 export const Notice = z.object({
@@ -121,7 +121,7 @@ export function createNotice(
   topic: Topic,
   urgency: Urgency,
   container: string | null,
-  what: KnownAbout | string,
+  what: About | string,
   text: string,
 ): Notice {
   const words = typeof what === 'string' ? { title: what } : worded(container, what);
@@ -139,14 +139,17 @@ export function createNotice(
 /** The facts, and their title for this guest alone. */
 export function worded<T extends About>(container: string | null, about: T): { title: string; about: T } {
   const guests = about.guests ?? (container === null ? [] : [container]);
-  return { title: titleOf({ ...about, guests }, Infinity) ?? about.kind, about };
+  return { title: titleOf({ ...about, guests }, Infinity), about };
 }
 
 /** An alert's title and facts, as they are stored. */
 export function wordedAlert({ key, container, title, about }: Alert): Pick<Notice, 'title' | 'about'> {
   if (about === null) return { title: title ?? key };
-  const { kind = key, name } = conditionOf(key) ?? {};
-  const words = worded(container, { kind, ...(name === '' || name === container ? {} : { name }), ...about });
+  const { kind = 'container', name } = conditionOf(key) ?? {};
+  const words = worded(
+    container,
+    withFacts({ kind }, { ...(name === '' || name === container ? {} : { name }), ...about }),
+  );
   return { ...words, title: title ?? words.title };
 }
 
@@ -164,7 +167,7 @@ export interface Alert extends AlertContent {
   /** Identifies the alert across runs. */
   readonly key: ConditionKey;
   /** What differs from the kind and the subject of the key. Null: only `title` words it. */
-  readonly about?: Partial<KnownAbout> | null;
+  readonly about?: Partial<About> | null;
   /** The heading in `status`, if it is not the title from the catalogue. */
   readonly title?: string;
   /** For a broken inventory: identifies the error, whatever its wording. */

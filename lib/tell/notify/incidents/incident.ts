@@ -1,13 +1,13 @@
 /** While a guest is down, events and conditions only update its incident. news.ts derives the messages from it. Pure. */
 
 import * as z from 'zod';
+import type { Kind } from '../../../model/about.ts';
 import { conditionOf, kindOf } from '../../../model/conditions.ts';
 import type { NotifyTarget } from '../../../model/inventory/notify.ts';
 import { OwnerStep } from '../../../model/owner-step.ts';
 import type { State } from '../../../model/state/state.ts';
 import { StoredAdvice } from '../../../model/steps/stored.ts';
 import { getOwn } from '../../../util/lists.ts';
-import type { Kind } from '../facts/catalogue.ts';
 import { needKeyOf, Notice } from '../facts/notices.ts';
 import { isAfter } from '../facts/progress.ts';
 

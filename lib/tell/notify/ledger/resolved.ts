@@ -1,13 +1,14 @@
 /** Decides what is true once an alert has ended. It goes by the alert's key, which is the same in all versions. Pure. */
 
 import { isAboutMissingNode } from '../../../decide/nodes/recheck-after-return.ts';
+import { withFacts, type About } from '../../../model/about.ts';
 import { conditionOf, kindOf, type Condition, type ConditionKind } from '../../../model/conditions.ts';
 import { sentOf, type Need } from '../../../model/state/need.ts';
 import type { State } from '../../../model/state/state.ts';
 import { proxwarden } from '../../../model/steps/actions.ts';
 import { onNode, shellStep, toRun } from '../../../model/steps/steps.ts';
 import { listed } from '../../../util/text.ts';
-import { riskOf, type KnownAbout } from '../facts/catalogue.ts';
+import { riskOf } from '../facts/catalogue.ts';
 import {
   failbackAdvice,
   needKeyOf,
@@ -45,7 +46,7 @@ export interface Present {
 
 /** What differs from the plain all-clear of the catalogue. */
 type Ending = Partial<Pick<AlertContent, 'text' | 'next'>> & {
-  readonly about?: Partial<KnownAbout>;
+  readonly about?: Partial<About>;
 };
 
 /** Null: the end of the alert is no news. */
@@ -67,10 +68,11 @@ export function resolutionOf(
   const isGeneral = container === null && subject !== 'node' && subject !== 'guest-or-node';
   const mayHaveWarnings = hasOpen(present, 'ahead') || (present.hasPeer === true && kind !== 'sight');
   const state = down.length > 0 || (isGeneral && mayHaveWarnings) ? 'ended' : 'resolved';
-  const isInTitle = state === 'ended' && riskOf({ kind, ...about }) !== undefined;
+  const facts = withFacts({ kind }, { name, state, ...about });
+  const isInTitle = state === 'ended' && riskOf(facts) !== undefined;
   return {
     ...rest,
-    ...worded(container, { kind, name, state, ...about }),
+    ...worded(container, facts),
     container,
     text: isInTitle ? '' : text,
   };
@@ -133,12 +135,12 @@ function endingOf({ kind, name, key }: Condition, need: Need, present: Present):
       if (all !== undefined && all.length > 0 && guests?.length === 0)
         return {
           about: { kind: 'unprotected', guests: all, state: 'ended' },
-          text: `no longer checked: ${riskOf({ kind, guests: all, obstacle: name }) ?? reason}`,
+          text: `no longer checked: ${riskOf({ kind: 'ahead', guests: all, obstacle: name }) ?? reason}`,
         };
       // The last all-clear for these guests covers this one.
       const remains = guests?.every((each) => present.open.flatMap(guestsAtRisk).includes(each)) === true;
       const about = { guests, obstacle: name, endedBy: remains ? 'warning' : undefined } as const;
-      return { about, text: `no longer applies: ${riskOf({ kind, ...about }) ?? reason}` };
+      return { about, text: `no longer applies: ${riskOf({ kind: 'ahead', ...about }) ?? reason}` };
     },
     sight: () => withWaitingGuests(monitoringResumed(need, present), need, present),
   };

@@ -59,7 +59,7 @@ export function afterReturn(
   const movedAt = about?.kind === 'node-back' ? getOwn(containers, container ?? '')?.lastFailoverAt : null;
   const absentAt = about?.absentAt ?? movedAt;
   if (absentAt == null || sentAt === undefined || sentAt < absentAt || sentAt > at) return notice;
-  return container === null || (about?.copy ?? next) === undefined
+  return container === null || about?.kind !== 'node-back' || (about.copy ?? next) === undefined
     ? null
     : { ...notice, ...worded(container, { ...about, kind: 'old-copy-kept', guests: undefined }) };
 }

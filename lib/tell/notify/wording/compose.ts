@@ -3,6 +3,7 @@
  * follow under "Also". Pure.
  */
 
+import type { Kind } from '../../../model/about.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
 import type { Item } from '../../../model/items.ts';
 import { stepsOf, textOf, type Advice } from '../../../util/advice.ts';
@@ -10,7 +11,7 @@ import { groupBy } from '../../../util/lists.ts';
 import { capitalize, listed, plainText } from '../../../util/text.ts';
 import { formatMoment, formatSince, formatSpan } from '../../../util/units.ts';
 import { reasonsOf } from '../../progress/group-messages.ts';
-import { effectOf, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf, type Kind } from '../facts/catalogue.ts';
+import { effectOf, quotesTitle, SEE_STATUS, TITLE_MAX, titleOf } from '../facts/catalogue.ts';
 import { itemsOf } from '../facts/items.ts';
 import type { Message } from '../facts/message.ts';
 import type { Notice } from '../facts/notices.ts';
@@ -103,7 +104,7 @@ function noticeItems(notice: Notice, step: Advice | undefined): Item[] {
 }
 
 function headline({ about, first }: Section, room: number): string {
-  return (about && titleOf(about, room)) ?? first.title;
+  return about === undefined ? first.title : titleOf(about, room);
 }
 
 /** The step of a guest that is down comes first. So does its title, except after another alarm or an answer about it. */

@@ -3,7 +3,7 @@
 import { decisionEntry, isQueued, stoppingGate } from '../../../decide/gate.ts';
 import { startElsewhereAdvice } from '../../../decide/requests/batch-request.ts';
 import { expectedArrivals } from '../../../decide/times/forecast.ts';
-import type { About } from '../../../model/about.ts';
+import { withFacts, type AnyFacts, type Kind } from '../../../model/about.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { Decision, Gate } from '../../../model/decision.ts';
 import { INTERNAL } from '../../../model/internal.ts';
@@ -11,7 +11,6 @@ import { advice, joinAdvice } from '../../../util/advice.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
-import type { Kind } from '../facts/catalogue.ts';
 import { needKeyOf, worded, type Notice } from '../facts/notices.ts';
 import { isAfter, latest, type Progress } from '../facts/progress.ts';
 import { guestsOf, isCoveredBy } from '../incidents/incident.ts';
@@ -92,7 +91,7 @@ function withSkippedGuests(notice: Notice, { state: { containers, silent }, gues
 function withRecovery(notice: Notice, { state, running, decisions }: Progress): Notice {
   const { about, container, topic } = notice;
   if (about === undefined) return notice;
-  const adding = (facts: Partial<About>): Notice => ({ ...notice, about: { ...about, ...facts } });
+  const adding = (facts: AnyFacts): Notice => ({ ...notice, about: withFacts(about, facts) });
   const arrivals = expectedArrivals(running, state);
   // A late report may find its guest on the way back.
   const pending = [...arrivals].filter(([name]) => name !== container);

@@ -1,27 +1,19 @@
 /** Groups the notices of a message by event, and chooses the event that leads it. Pure. */
 
-import type { About } from '../../../model/about.ts';
+import { withFacts, type About, type Kind } from '../../../model/about.ts';
 import type { Advice } from '../../../util/advice.ts';
 import { groupBy } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
 import { HOUR_MS } from '../../../util/units.ts';
 import { joinLastSteps, nextSteps } from '../../progress/group-messages.ts';
-import {
-  defaultStep,
-  isKnown,
-  joinsNodes,
-  lastResort,
-  quotesTitle,
-  SEE_STATUS,
-  titleOf,
-} from '../facts/catalogue.ts';
+import { defaultStep, joinsNodes, lastResort, quotesTitle, SEE_STATUS, titleOf } from '../facts/catalogue.ts';
 import { nodeIn, type Notice } from '../facts/notices.ts';
 import { eventOf } from '../queue/bundling.ts';
 
-const RECOVERIES = new Set<string | undefined>(['up', 'up-again', 'failed-back', 'node-back']);
-const SETBACKS = new Set<string | undefined>(['cancelled', 'no-help', 'failed', 'request']);
+const RECOVERIES = new Set<Kind | undefined>(['up', 'up-again', 'failed-back', 'node-back']);
+const SETBACKS = new Set<Kind | undefined>(['cancelled', 'no-help', 'failed', 'request']);
 /** An alert of these kinds says why its guest is down, so its message needs no other notice of that. */
-const CAUSES = new Set<string | undefined>([
+const CAUSES = new Set<Kind | undefined>([
   'node-down',
   'node-shut-down',
   'sick-node',
@@ -150,7 +142,7 @@ function asRecovery(notice: Notice, all: readonly Notice[]): Notice {
 function sectionKey({ about, title }: Notice): string {
   if (about === undefined || quotesTitle(about)) return title;
   const name = joinsNodes(about) ? '' : about.name;
-  return titleOf({ ...about, name, guests: [], others: [], to: undefined }, Infinity) ?? title;
+  return titleOf(withFacts(about, { name, guests: [], others: [], to: undefined }), Infinity);
 }
 
 /** Whether the notice is past, or a later one reports how its outage or its operation has ended. */
@@ -192,7 +184,7 @@ function sectionOf(notices: readonly Notice[], all: readonly Notice[]): Section[
 function mergedAbout(notices: readonly Notice[]): About | undefined {
   const all = notices.flatMap(({ about }) => about ?? []);
   const [first] = all;
-  if (first === undefined || !isKnown(first)) return undefined;
+  if (first === undefined) return undefined;
   const most = (field: 'lostMs' | 'dueAt'): number | undefined => {
     const values = all.flatMap((about) => about[field] ?? []);
     return values.length === 0 ? undefined : Math.max(...values);
@@ -201,8 +193,7 @@ function mergedAbout(notices: readonly Notice[]): About | undefined {
     all.every((about) => about[field] === first[field]) ? first[field] : undefined;
   const nodes = [...new Set(all.map(nodeIn))].toSorted();
   const guests = [...new Set(notices.flatMap(({ about, container }) => about?.guests ?? container ?? []))];
-  return {
-    ...first,
+  return withFacts(first, {
     guests,
     others: first.others?.filter((name) => !guests.includes(name)),
     // Guests from two failed nodes share a title that names neither.
@@ -215,7 +206,7 @@ function mergedAbout(notices: readonly Notice[]): About | undefined {
     recovery: all.every(({ recovery }) => recovery !== undefined) ? first.recovery : undefined,
     lostMs: most('lostMs'),
     dueAt: all.every(({ dueAt }) => dueAt !== undefined) ? most('dueAt') : undefined,
-  };
+  });
 }
 
 function urgencyOf({ first, hasEnded: isOver }: Section): number {

@@ -174,7 +174,12 @@ for (const [severity, more] of [
   });
 
 test('the end of an outage and a request for action pass a matcher that hides information', () => {
-  const events = [{ about: { kind: 'up-again' } }, { about: { kind: 'node-back' } }, { next: 'act' }, {}];
+  const events = [
+    { about: { kind: 'up-again' } },
+    { about: { kind: 'node-back' } },
+    { next: 'act' },
+    {},
+  ] as const;
   assert.deepEqual(
     events.map((more) => severityOf([about('', { urgency: 'info', ...more })])),
     ['error', 'error', 'warning', 'info'],

@@ -141,7 +141,7 @@ test('a repaired job gets an all-clear, unless the guest has moved', () => {
 });
 
 test('a warning that ends without a repair gets no all-clear', () => {
-  const about = { kind: 'no-failover', guests: ['web'], obstacle: 'backup' };
+  const about = { kind: 'no-failover' as const, guests: ['web'], obstacle: 'backup' };
   const known = { 'ahead backup': { since: 0, toldAt: 0, container: null, title: 'a', text: '', about } };
   const present = { now: NOW, repeatMs: null, unsettled: new Set<string>() };
   const [unchecked] = reconcileAlerts(known, [], { ...present, checked: new Set(['db']) }).notices;
