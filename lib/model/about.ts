@@ -30,6 +30,8 @@ const recovery = z.enum(['failover', 'restart', 'wait']).optional();
 const loss = { lostMs: number, backupAt: number };
 /** A figure is an upper limit, since the start of the outage or the newest backup was not seen. */
 const isUpTo = flag;
+/** For the return of a node: when it was last reported as absent. */
+const absentAt = number;
 
 const Outage = Common.extend({
   kind: z.enum(['down', 'still-down', 'denied', 'unproven', 'failover-started']),
@@ -77,15 +79,17 @@ const Arrival = Common.extend({
 });
 
 const NodeReturn = Common.extend({
-  kind: z.enum(['node-back', 'old-copy-kept', 'sight']),
-  /** When the node was last reported as absent. */
-  absentAt: number,
+  kind: z.enum(['node-back', 'old-copy-kept']),
+  absentAt,
   /** A guest's old copy there, and whether it has the changes that a failover has lost. */
   copy: text,
   hasLostChanges: flag,
   /** The estimated downtime of the advised failback. */
   failbackMs: number,
 });
+
+/** `isKnownOutage`: only stand-alone nodes are missing, whose failure was reported with their guests. */
+const LostSight = Common.extend({ kind: z.enum(['sight', 'unreachable']), isKnownOutage: flag, absentAt });
 
 /** `obstacle` is the finding of the daily check. */
 const Risk = Common.extend({ kind: z.enum(['ahead', 'no-failover', 'obstacle']), obstacle: text });
@@ -108,7 +112,6 @@ const Plain = Common.extend({
     'state-damaged',
     'upgrade-outdated',
     'no-cluster-fs',
-    'unreachable',
     'no-api',
     'impaired',
     'reset-with-qdevice',
@@ -130,7 +133,18 @@ const Plain = Common.extend({
 });
 
 /** Some conditions are also in a family with further facts, which therefore comes first. */
-const Family = z.union([Outage, FailedNode, Setback, Recovery, Arrival, NodeReturn, Risk, Request, Plain]);
+const Family = z.union([
+  Outage,
+  FailedNode,
+  Setback,
+  Recovery,
+  Arrival,
+  NodeReturn,
+  LostSight,
+  Risk,
+  Request,
+  Plain,
+]);
 type Family = z.infer<typeof Family>;
 
 type KeyOf<T> = T extends unknown ? keyof T : never;

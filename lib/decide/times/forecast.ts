@@ -154,16 +154,6 @@ export function awaitedBytes(
   return sum(awaited.map((need) => (need?.node === node ? need.bytes : 0)));
 }
 
-/** Whether the guest belongs to a long recovery, whose start was announced. */
-export function isAnnounced(running: readonly Operation[], guest: string): boolean {
-  return running.some(
-    ({ container, action, data: { outlook } }) =>
-      action?.mode !== 'planned' &&
-      outlook?.isLong === true &&
-      [{ container }, ...outlook.behind].some((named) => named.container === guest),
-  );
-}
-
 /** Whether a planned move has kept its guest down for no longer than the operator was told. */
 export function isWithinPlan(op: Operation, downSince: number, now: number): boolean {
   return op.action?.mode === 'planned' && now - downSince <= (op.data.outlook?.downMs ?? 0) * TOLERANCE;

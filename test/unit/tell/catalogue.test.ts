@@ -204,3 +204,33 @@ test('on all nodes, a command is not sent to the node that is to be powered off'
   assert.equal(lastLine([ack], false), 'Run proxwarden on pve3.');
   assert.equal(lastLine([onNode('pve2', ack)], false), undefined);
 });
+
+test('stored facts open with their kind, and without those of another', () => {
+  const stored = [
+    { kind: 'down', name: 'pve1', recovery: 'wait', dueAt: 1, omitted: ['refused'] },
+    {
+      kind: 'node-down',
+      name: 'home/pve1',
+      others: ['db'],
+      obstacle: 'backup',
+      lostMs: 1,
+      backupAt: 2,
+      isUpTo: true,
+    },
+    { kind: 'up', state: 'resolved', downMs: 1, downSince: 2, isUpTo: false, wasUrgent: true },
+    {
+      kind: 'failed-back',
+      to: 'pve1',
+      copy: 'CT 101',
+      archive: 'nas:a',
+      downMs: 1,
+      pending: ['db'],
+      dueAt: 2,
+    },
+    { kind: 'cancelled', name: 'failover', obstacle: 'failure', recovery: 'wait' },
+    { kind: 'node-back', name: 'pve1', copy: 'CT 101', hasLostChanges: true, failbackMs: 1 },
+    { kind: 'ahead', guests: ['web'], obstacle: 'backup', state: 'unknown', since: 1 },
+  ];
+  for (const about of stored) assert.deepEqual(StoredAbout.parse(about), about);
+  assert.deepEqual(StoredAbout.parse({ kind: 'paused', lostMs: 1 }), { kind: 'paused' });
+});

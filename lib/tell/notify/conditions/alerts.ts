@@ -147,7 +147,6 @@ function poweredOffAlerts(
               text: 'ProxWarden fenced the node after it failed',
               next: advice`find out why ${node} failed, then ${powerOnAdvice(inventory, { cluster, node })}`,
               reminderMs: DAY_MS,
-              joins: 'move',
             },
           ];
     }),

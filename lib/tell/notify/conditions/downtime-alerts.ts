@@ -225,7 +225,6 @@ function namingGuests(
     ...visibility,
     parts: [...(visibility.parts ?? []), ...names],
     ...(isOutage ? { step: stepOf(visibility.next, 'sight', { failedNode: failedNodeOf(about) }) } : {}),
-    ...(names.length === 0 ? {} : { follows: undefined }),
     ...(untitled.length === 0
       ? {}
       : { text: `${listed(untitled, MAX_NAMED)} may be down; ${visibility.text}` }),

@@ -211,7 +211,6 @@ function alertOf(
     ...first,
     ...(isAboutOutage ? { step } : {}),
     parts,
-    joins: 'outage',
     beganAt: down ? (lastHealthyAt ?? undefined) : undefined,
     ...(verdict?.kind === 'healthy' && !guestsInErrorState(state, decisions).includes(container)
       ? { isAboutCopies: true }

@@ -65,7 +65,10 @@ export function failedNode(
   target: Target,
   steps: Advice | null,
   condition = 'If it has failed',
-): { readonly about: KnownAbout; readonly next: Advice | null } {
+): {
+  readonly about: { readonly kind: 'node-down' | 'node-shut-down'; readonly name: string };
+  readonly next: Advice | null;
+} {
   const name = nodeKey(target);
   const [kind, first] = isShutDown(state, name)
     ? (['node-shut-down', `power on ${target.node}`] as const)

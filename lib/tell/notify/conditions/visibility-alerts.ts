@@ -11,7 +11,7 @@ import { isQuorumLossPlanned } from '../../../decide/nodes/view-problems.ts';
 import { failOverIfFailed } from '../../../decide/remedies/lost-node.ts';
 import { continueManually } from '../../../decide/remedies/safeguards.ts';
 import { losslessRecovery } from '../../../decide/remedies/shared-disks.ts';
-import type { About } from '../../../model/about.ts';
+import { withFacts, type About } from '../../../model/about.ts';
 import { isEndpointOfNode, nodeKey } from '../../../model/cluster/node-key.ts';
 import { lacksStatistics } from '../../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../../model/cluster/observation.ts';
@@ -104,23 +104,21 @@ export function visibilityAlerts(
   const blind = state.inconclusive !== null || problems.some(({ kind }) => kind === 'sight');
   const about: About = blind ? aboutVisibility(state, observation, problems) : { kind: 'impaired' };
   const details = [...texts, ...missedBackupsText({ state, observation })];
+  const isKnown =
+    problems.length === texts.length && problems.every(({ cluster }) => isKnownOutage(state, cluster));
   return texts.length === 0
     ? []
     : [
         {
           key: 'sight',
           container: null,
-          about,
+          about: isKnown ? withFacts(about, { isKnownOutage: true }) : about,
           text: details.join('; '),
           ...(next === undefined ? {} : { next }),
 
           ...stepWithoutCanaries({ state, observation }, inventory, about),
           ...aboutFailedNode({ state, observation }, inventory, details),
           delayMs: isPlanned ? Infinity : delayMs,
-          ...(problems.length === texts.length &&
-          problems.every(({ cluster }) => isKnownOutage(state, cluster))
-            ? { follows: 'down' }
-            : {}),
         },
       ];
 }

@@ -83,7 +83,6 @@ function disarmedAlert({ state, view }: Input): Alert | null {
     // Whoever has disarmed them for the missing vote knows that it is missing.
     delayMs: canArm ? UNARMED_MS : DAY_MS,
     reminderMs: canArm ? 6 * HOUR_MS : WEEK_MS,
-    joins: 'return',
   };
 }
 
@@ -142,7 +141,7 @@ function nodeAlert(input: Input, { name: node, online, isIsolated, uptimeSeconds
     if (isArming && !Object.hasOwn(input.state.needs, key)) return null;
     return { ...common, key, text: detail, next: armingAdvice(view, node), delayMs: UNARMED_MS };
   }
-  const reset = { ...common, key: `reset ${place}`, joins: 'move' } as const;
+  const reset = { ...common, key: `reset ${place}` } as const;
   // Neither a failed read nor another host's slower poll ends the alert.
   const isOpen = !online && Object.hasOwn(input.state.needs, reset.key);
   if (power !== 'off' && !isOpen) return null;

@@ -92,7 +92,6 @@ export function endedNotice(event: Ended, at: number): Notice | null {
     claims: [{ condition: `${topic}-${status}`, subject: container, state: 'event' }],
     // The guest was checked before the backup of its copy, during which its node may have failed.
     ...(status === 'done' && upForMs !== undefined && upForMs >= UP_DELAY_MS ? { seenAt: at - upForMs } : {}),
-    ...(status === 'cancelled' && aboutEnd(event).name === 'failover' ? { joins: 'return' } : {}),
     ...(status === 'cancelled' && event[INTERNAL]?.isPlanned === true ? { next: REPEAT_MOVE } : {}),
     ...(next === undefined ? {} : { next }),
   };

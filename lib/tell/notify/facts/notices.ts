@@ -7,7 +7,6 @@ import type { Topic } from '../../../model/inventory/notify.ts';
 import { Claim } from '../../../model/items.ts';
 import { OwnerStep } from '../../../model/owner-step.ts';
 import type { Need } from '../../../model/state/need.ts';
-import type { State } from '../../../model/state/state.ts';
 import { StoredAdvice } from '../../../model/steps/stored.ts';
 import { advice, type Advice, type Step } from '../../../util/advice.ts';
 import { MINUTE_MS } from '../../../util/units.ts';
@@ -42,16 +41,10 @@ export const Notice = z.object({
   isAnswer: z.literal(true).optional(),
   /** What the notice states, for `items`. Default: an event of its topic. */
   claims: z.array(Claim).optional(),
-  /** This notice reports the guest's outage, so the same message needs no `down` notice for it. */
-  replacesDown: z.literal(true).optional(),
   /** The first warning about a condition. If that ends before the delivery, it has cost nothing and is no news. */
   isDispensable: z.literal(true).optional(),
   /** What the operator is asked to decide: a failover from this node (`cluster/node`). */
   action: z.object({ kind: z.literal('failover'), place: z.string() }).optional(),
-  /** A notice of this topic reports the same event, so its subscribers get no separate message (bundling.ts). */
-  follows: z.enum(['down', 'failover', 'needs-person']).optional(),
-  /** The event whose other notices this one waits for. */
-  joins: z.enum(['outage', 'move', 'backups', 'recovery', 'return']).optional(),
 });
 export type Notice = z.infer<typeof Notice>;
 
@@ -97,13 +90,6 @@ export function withNeed(notice: Notice, need: Need): Notice {
 export function asOf(notice: Notice, at: number): Notice {
   const condition = needKeyOf(notice);
   return { ...notice, at, key: condition === undefined ? notice.key : `${condition} ${at}` };
-}
-
-export function hasOpenChoice({ needs }: State, guest: string | null): boolean {
-  return Object.values(needs).some(
-    ({ container, about, dormant }) =>
-      container === guest && about?.kind === 'two-versions' && dormant !== true,
-  );
 }
 
 /** Some notices name a node with its cluster. */
@@ -153,12 +139,11 @@ export function wordedAlert({ key, container, title, about }: Alert): Pick<Notic
   return { ...words, title: title ?? words.title };
 }
 
-export interface AlertContent extends Pick<Notice, 'follows' | 'joins' | 'step'> {
+export interface AlertContent extends Pick<Notice, 'step'> {
   readonly container: string | null;
   readonly text: string;
   /** The operator's next step. */
   readonly next?: Advice | undefined;
-  readonly replacesDown?: true;
   readonly action?: Notice['action'];
 }
 

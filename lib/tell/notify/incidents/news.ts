@@ -93,12 +93,12 @@ export function newsOf(
   if (standing.asking !== undefined)
     return [...causes, stepNotice(standing.asking, comparison, reason === 'reminder', progress)];
   if (!readsIncidents(target)) return [];
-  // The first notice says what ProxWarden is doing, and a flapping guest's `follows` covers its restarts too.
+  // The first notice says what ProxWarden is doing.
   if (cause !== undefined && reason === 'first')
     return [cause, ...[announcementOf(incident, last) ?? []].flat()];
   const update =
     reason === 'first' ? event : reason === 'overdue' ? undefined : announcementOf(incident, last);
-  if (update !== undefined) return [{ ...update, follows: undefined }];
+  if (update !== undefined) return [update];
   const text = standing.operation?.steps[0] === undefined ? '' : progressText(standing.operation);
   return [stillDown(guest, text, now)];
 }
@@ -156,13 +156,12 @@ function stepNotice(
   { state }: Progress,
 ): Notice {
   const need = getOwn(state.needs, needKeyOf(asking) ?? '');
-  if (need === undefined) return { ...asking, follows: undefined };
-  const notice = { ...asOf(withNeed(asking, need), now), follows: undefined };
+  if (need === undefined) return asking;
+  const notice = asOf(withNeed(asking, need), now);
   const { about } = notice;
   if (isReminder && asking.step?.risksData !== true)
     return {
       ...notice,
-      joins: undefined,
       about: about && {
         ...about,
         since: state.containers[notice.container ?? '']?.lastHealthyAt ?? need.since,

@@ -91,16 +91,11 @@ function reconcileOpenAlert(
     reminderMs,
     isHarmless = reminderMs !== undefined,
     about: _about,
+    action,
     beganAt = now,
     ...alert
   } = given;
-  const {
-    replacesDown: _replacesDown,
-    action,
-    follows,
-    joins: _joins,
-    ...stored
-  } = { ...alert, ...wordedAlert(given) };
+  const stored = { ...alert, ...wordedAlert(given) };
   const { parts, isUnknown, fingerprint: _, isAboutCopies: _copies, ...content } = stored;
   const isAnother = isAnotherCondition(earlier, content);
   const before = isAnother ? undefined : earlier;
@@ -127,7 +122,7 @@ function reconcileOpenAlert(
   const notice = alertNotice(`${key} ${now}`, now, isHarmless ? 'warning' : 'urgent', {
     ...content,
     ...(action === undefined ? {} : { action }),
-    ...(isReminder ? reminderOf(content, Math.min(since, beganAt), now) : { follows }),
+    ...(isReminder ? reminderOf(content, Math.min(since, beganAt), now) : {}),
     // The outages of a guest that fails repeatedly have no messages of their own.
     ...(isHarmless && sent === undefined && kindOf(key) !== 'again' ? { isDispensable: true } : {}),
     claims: claimsOf({ ...stored, key }, isUnknown === true ? 'unknown' : 'present'),

@@ -36,18 +36,22 @@ const AFTER_MOVES = {
 const STAGES_MS = 30_000;
 const LATE_MS = 5 * MINUTE_MS;
 
+/** Whether a failover was called off. The usual reason is that its node has returned, so the guest is about to be up. */
+export function isCancellation({ about }: Notice): boolean {
+  return about?.hasResponded === true || (about?.kind === 'cancelled' && about.name === 'failover');
+}
+
 /** The event whose other notices this one waits for. A reminder waits for nothing. */
 export function eventOf(notice: Notice): Event | undefined {
   const { topic, urgency, container, about, seenAt } = notice;
-  const { kind, name, state, since } = about ?? {};
+  const { kind, state, since } = about ?? {};
   // The nodes that rejoin their cluster pass on their alerts at the same time.
   if (state === 'past' && seenAt !== undefined) return 'return';
   if (since !== undefined) return undefined;
-  if (kind === 'node-back' || kind === 'old-copy-kept' || kind === 'restarted') return 'return';
+  if (kind === 'node-back' || kind === 'old-copy-kept' || kind === 'restarted' || isCancellation(notice))
+    return 'return';
   if (kind === 'old-copies' || kind === 'old-archives') return 'backups';
-  // The usual reason is that the guest's node has returned, and then the guest is about to be up.
-  if (kind === 'cancelled' && topic === 'failover') return name === 'failover' ? 'return' : 'move';
-  if (kind === 'request') return about?.hasResponded === true ? 'return' : undefined;
+  if (kind === 'cancelled' && topic === 'failover') return 'move';
   if (topic === 'failover' && about?.to !== undefined)
     return seenAt !== undefined && urgency !== 'info' ? 'backups' : 'move';
   if (kind === 'up' || kind === 'fixed' || kind === 'up-again' || kind === 'unverified')

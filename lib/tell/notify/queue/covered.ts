@@ -6,8 +6,8 @@ import type { State } from '../../../model/state/state.ts';
 import { TOLD } from '../../../model/state/told.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { isFlapping } from '../conditions/flapping.ts';
-import { hasOpenChoice, worded, type Notice } from '../facts/notices.ts';
-import { isProgram } from '../incidents/incident.ts';
+import { worded, type Notice } from '../facts/notices.ts';
+import { guestsOf, isProgram } from '../incidents/incident.ts';
 
 /** A program gets every event. `known`: the keys of earlier notices. */
 export function isCovered(
@@ -26,6 +26,8 @@ function coveringTopic(notice: Notice, state: State, known: readonly string[]): 
   const { kind, endedBy, downSince, name } = about ?? {};
   // The start after a boot ends no outage.
   if (kind === 'started' || (kind === 'failover-started' && downSince !== undefined)) return 'down';
+  if (about?.isKnownOutage === true && about.since === undefined && guestsOf(notice).length === 0)
+    return 'down';
   if (kind === 'tidied' || endedBy === 'failover' || repeatsArrival(notice, known)) return 'failover';
   if (kind === 'up' && Object.hasOwn(state.told, `${TOLD.handover}${container}`)) return 'up';
   // The end of a pause or a maintenance that has had an alert is reported by the all-clear of that alert.
@@ -33,7 +35,14 @@ function coveringTopic(notice: Notice, state: State, known: readonly string[]): 
   if (topic === 'brake' && about?.state === 'ended' && sentOf(alert) !== undefined) return 'needs-person';
   if (endedBy === 'warning' || isFlapping(notice, state)) return 'needs-person';
   // A guest gets no all-clear while the operator must choose between two versions of it.
-  return topic === 'up' && hasOpenChoice(state, container) ? 'needs-person' : notice.follows;
+  return topic === 'up' && hasOpenChoice(state, container) ? 'needs-person' : undefined;
+}
+
+function hasOpenChoice({ needs }: State, guest: string | null): boolean {
+  return Object.values(needs).some(
+    ({ container, about, dormant }) =>
+      container === guest && about?.kind === 'two-versions' && dormant !== true,
+  );
 }
 
 /** Equal for the starts of an outage's failovers, and for its attempts that were cancelled alike. */

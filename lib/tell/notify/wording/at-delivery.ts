@@ -13,6 +13,7 @@ import { MINUTE_MS } from '../../../util/units.ts';
 import { EARLIER } from '../facts/catalogue.ts';
 import { needKeyOf, withNeed, type Notice } from '../facts/notices.ts';
 import { isAfter, type Progress } from '../facts/progress.ts';
+import { isCancellation } from '../queue/bundling.ts';
 import { withOutlook } from './outlook.ts';
 
 /**
@@ -95,14 +96,7 @@ export function asPast(notice: Notice, isOffline: (place: string) => boolean): N
 }
 
 function withoutAdvice(notice: Notice): Notice {
-  const {
-    next: _next,
-
-    action: _action,
-    replacesDown: _replacesDown,
-    step: _step,
-    ...rest
-  } = notice;
+  const { next: _next, action: _action, step: _step, ...rest } = notice;
   return {
     ...rest,
     urgency: 'info',
@@ -112,8 +106,9 @@ function withoutAdvice(notice: Notice): Notice {
 }
 
 /** The report of a cancelled failover advises how to continue without a node, which may have returned since. */
-function isOvertakenByReturn({ about, joins, container, next, at }: Notice, { state }: Progress): boolean {
-  if (joins !== 'return' || (about?.kind !== 'cancelled' && about?.kind !== 'request')) return false;
+function isOvertakenByReturn(notice: Notice, { state }: Progress): boolean {
+  const { container, next, at } = notice;
+  if (!isCancellation(notice)) return false;
   const current = getOwn(state.containers, container ?? '')?.current;
   const places = [...subjectsOf(next), ...(current == null ? [] : [nodeKey(current)])];
   // The return may also be what has cancelled it.

@@ -8,7 +8,7 @@ import { HOUR_MS } from '../../../util/units.ts';
 import { joinLastSteps, nextSteps } from '../../progress/group-messages.ts';
 import { defaultStep, joinsNodes, lastResort, quotesTitle, SEE_STATUS, titleOf } from '../facts/catalogue.ts';
 import { nodeIn, type Notice } from '../facts/notices.ts';
-import { eventOf } from '../queue/bundling.ts';
+import { isCancellation } from '../queue/bundling.ts';
 
 const RECOVERIES = new Set<Kind | undefined>(['up', 'up-again', 'failed-back', 'node-back']);
 const SETBACKS = new Set<Kind | undefined>(['cancelled', 'no-help', 'failed', 'request']);
@@ -150,9 +150,7 @@ export function hasEnded(notice: Notice, all: readonly Notice[]): boolean {
   const { claims, about, topic, container, at } = notice;
   if (claims?.[0]?.state === 'past' || about?.state === 'past') return true;
   // Its advice is for an outage that continues.
-  const isCancellation =
-    eventOf(notice) === 'return' && (about?.kind === 'cancelled' || about?.kind === 'request');
-  if (isCancellation && all.some((other) => other.about?.kind === 'node-back')) return true;
+  if (isCancellation(notice) && all.some((other) => other.about?.kind === 'node-back')) return true;
   const since = all.slice(all.findIndex(({ key }) => key === notice.key) + 1);
   if (about?.kind === 'request') return since.some((other) => RECOVERIES.has(other.about?.kind));
   const later = since.filter((other) => other.container === container);
