@@ -37,6 +37,7 @@ export function incompleteOutcome(
   return {
     status: 'failed',
     text: `${messageOf(cause)}; the rollback also failed: ${[...failures].map(([name, error]) => `${stepLabel(name)}: ${messageOf(error)}`).join('; ')}`,
+    next: stepAfter(cause),
   };
 }
 

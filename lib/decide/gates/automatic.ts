@@ -5,7 +5,7 @@ import { ruleOf } from '../../model/gate-rules.ts';
 import { mayOnlyRestart } from '../../model/inventory/consent.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { proxwarden } from '../../model/steps/actions.ts';
-import { toRun } from '../../model/steps/steps.ts';
+import { withHarm } from '../../model/steps/steps.ts';
 import { advice, withNext } from '../../util/advice.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
 import { ackAdvice, failedNodeOf, limitGate, nodeNeedingFence } from '../brakes/limits.ts';
@@ -144,7 +144,7 @@ function nodesGate(input: GuestCase): Gate {
         `${down} of ${nodes.length} nodes are offline, so automatic failover is suspended`,
         down === nodes.length
           ? advice`bring a node back online; ${proxwarden('fence status')} shows which ones have power`
-          : toRun(proxwarden('failover', guest.name)),
+          : advice`run ${withHarm('lose-data', proxwarden('failover', guest.name))}`,
       )
     : pass('nodes', `${nodes.length - down} of ${nodes.length} nodes are online`);
 }

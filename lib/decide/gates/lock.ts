@@ -9,7 +9,7 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import type { Gate } from '../../model/decision.ts';
-import { guestStep, onNode, toRun } from '../../model/steps/steps.ts';
+import { guestStep, onNode } from '../../model/steps/steps.ts';
 import { limitForSize } from '../../model/task-limit.ts';
 import { advice, joinAdvice, type Advice } from '../../util/advice.ts';
 import { HOUR_MS } from '../../util/units.ts';
@@ -56,7 +56,7 @@ export function lockGate({
     return fail(
       'lock',
       `${where} is paused or asleep, so ProxWarden leaves it alone`,
-      toRun(onNode(node, guestStep(current, 'resume'))),
+      advice`run ${onNode(node, guestStep(current, 'resume'))}`,
     );
   if (detail?.lock == null) return null;
   const { lock } = detail;

@@ -6,7 +6,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { labelWithName } from '../../model/rehearsal.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { guestStep, onNode, toRun } from '../../model/steps/steps.ts';
-import { advice, joinAdvice, type Advice } from '../../util/advice.ts';
+import { advice, distinctAdvice, joinAdvice, type Advice } from '../../util/advice.ts';
 import { listed } from '../../util/text.ts';
 import { mayHaveVmid } from '../copies/clusters-and-vmids.ts';
 import { addressOf, isForeign } from './foreign-responses.ts';
@@ -95,7 +95,7 @@ export function stopOtherGuests(
     .flatMap(({ answered, otherGuests = [] }) => (answered ? otherGuests : []))
     .filter(({ node, vmid }) => nodes.some(({ name, netstat }) => name === node && netstat?.includes(vmid)))
     .map(stopStep);
-  return [...new Set(steps)];
+  return distinctAdvice(steps);
 }
 
 function stopStep(other: OtherGuest): Advice {

@@ -71,10 +71,9 @@ export function visibilityProblems(known: VisibilityInput, decisions: readonly D
     if (unknown !== null) return [unknown];
     const clusterDown = clusterDownAlert(known, view);
     const order = bootOrder(known.state, view);
-    const next =
-      clusterDown === null
-        ? withManualStep(firstStep(known, view, order), view.manualStep ?? null)
-        : (order?.next ?? clusterDown.next);
+    const first = firstStep(known, view, order);
+    const own = first === null ? (view.manualStep ?? null) : withManualStep(first, view);
+    const next = clusterDown === null ? own : (order?.next ?? clusterDown.next);
     const isDown = clusterDown !== null || reportsNoQuorum(view, decisions);
     const isUrgent = (isDown && !isOutageExpected(known, view)) || isTokenRejected(known, view);
     const manual = order === null ? manualVotesAdvice(known, view) : null;
@@ -237,6 +236,7 @@ function withClusterPrefix({ cluster }: { readonly cluster: string }, problem: s
   return `cluster ${cluster}: ${problem.replaceAll(clusterSuffix(cluster), '')}`;
 }
 
-function withManualStep(first: Advice | null, manual: Advice | null): Advice | null {
-  return first === null || manual === null ? (first ?? manual) : advice`${first}. Or, ${manual}`;
+/** Adds how an operator can continue with the node that has no quorum. */
+export function withManualStep(first: Advice, view: ClusterView | undefined): Advice {
+  return view?.manualStep === undefined ? first : advice`${first}. Or, ${view.manualStep}`;
 }

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import * as z from 'zod';
 import { openOperations } from '../../../lib/state/operations.ts';
 import { noticesOfOperation } from '../../../lib/tell/notify/events/operation-notices.ts';
+import { textOf } from '../../../lib/util/advice.ts';
 import { playHome, type Home, type StoryStep } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 
@@ -43,7 +44,7 @@ for (const [what, [home, step]] of Object.entries(REPAIRS))
         const rebuilt = noticesOfOperation(
           operations.findLast(({ kind }) => kind === 'failover') ?? assert.fail(),
         );
-        assert.equal(rebuilt.at(-1)?.next, followUp);
+        assert.equal(textOf(rebuilt.at(-1)?.next), followUp);
         if (step === null) return assert.deepEqual([followUp, first], [undefined, 'Nothing to do.']);
         for (const said of [followUp ?? '', text, first]) assert.match(said, step);
         assert.match(first, /^→ /);

@@ -160,7 +160,7 @@ function overdueAlert(
   if (isAtWork || isAsked) return [];
   const next =
     stoppingGate(decision)?.flip ??
-    advice`${toRun(proxwarden('failover', container))}, which names any obstacle`;
+    advice`run ${proxwarden('failover', container)}, which names any obstacle`;
   return [
     {
       key: `down ${container}`,

@@ -23,7 +23,7 @@ import { countDoneSteps } from '../../../model/phase.ts';
 import type { Situation } from '../../../model/situation.ts';
 import type { GuestState, State } from '../../../model/state/state.ts';
 import { proxwarden } from '../../../model/steps/actions.ts';
-import { advice, withNext } from '../../../util/advice.ts';
+import { advice, textOf, withNext } from '../../../util/advice.ts';
 import { addTo } from '../../../util/lists.ts';
 import { stepOf } from '../facts/items.ts';
 import { worded, type Alert } from '../facts/notices.ts';
@@ -202,6 +202,9 @@ function alertOf(
     ...(isChoice || parts.includes(FALLBACK_PART) ? { risksData: true } : {}),
   };
 
+  // Only one step is the alert's. Each other reason keeps its own in the details.
+  const withOwnStep = (why: AlertReason): string =>
+    textOf(next ?? '').includes(textOf(why.next ?? '')) ? why.text : withNext(why);
   return {
     key,
     container,
@@ -216,7 +219,7 @@ function alertOf(
       ? { isAboutCopies: true }
       : {}),
     isHarmless,
-    text: [...new Set(all.map(({ text }) => text))].join('; '),
+    text: [...new Set(all.map(withOwnStep))].join('; '),
     next,
     delayMs: Math.min(...all.map(({ delayMs = 0 }) => delayMs)),
   };

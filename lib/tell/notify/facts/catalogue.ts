@@ -336,7 +336,7 @@ const EVENTS = {
   'old-archives': {
     title: ({ guests }) => `archives of ${guests} still take up space`,
     effect: () =>
-      'They have the only copy of the changes that the failover lost, which may then be gone for good.',
+      'They may have the only copy of changes that a failover lost, which would then be gone for good.',
   },
   restarted: {
     title: (facts) => `${nodesHave(facts)} restarted unexpectedly`,

@@ -62,7 +62,7 @@ export const Outbox = z.object({
   incidents: z.record(z.string(), Incident).default({}),
   /** Keys of the notices that were added, newest last. */
   known: z.array(z.string()),
-  /** By node: when its return was last queued. */
+  /** By `TARGET NODE`: when that node's return was last queued. */
   returns: z.record(z.string(), z.number()).optional(),
   sent: SentTitles.optional(),
 });
@@ -90,9 +90,9 @@ export function addNotices(
       if (alert?.isDispensable === true && notice.urgency === 'info' && role !== 'end') continue;
       if (!readsIncidents(target) || role === 'own' || role === 'end') outbox.waiting.push(entry);
       else if (role === 'aside') outbox.held.push(entry);
+      if (notice.about?.kind === 'node-back')
+        outbox.returns = { ...outbox.returns, [`${target.name} ${nodeIn(notice.about)}`]: notice.at };
     }
-    if (notice.about?.kind === 'node-back')
-      outbox.returns = { ...outbox.returns, [nodeIn(notice.about)]: notice.at };
   }
   outbox.known.splice(0, Math.max(0, outbox.known.length - MAX_KEYS));
   for (const { name } of targets)
@@ -113,7 +113,7 @@ function newsFor(outbox: Outbox, target: NotifyTarget, notice: Notice, { state }
     return notice;
   return isCovered(notice, target, state, outbox.known)
     ? null
-    : afterReturn(notice, getOwn(outbox.returns ?? {}, node), state);
+    : afterReturn(notice, getOwn(outbox.returns ?? {}, `${target.name} ${node}`), state);
 }
 
 /** Removes the held notice about the same condition. */
