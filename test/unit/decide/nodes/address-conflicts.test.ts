@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { otherGuestsAt, unexplainedAddresses } from '../../../../lib/decide/nodes/address-conflicts.ts';
+import {
+  otherGuestsAt,
+  stopOtherGuests,
+  unexplainedAddresses,
+} from '../../../../lib/decide/nodes/address-conflicts.ts';
 import { responseFrom } from '../../../../lib/decide/proof/failed-reads.ts';
 import { proofOf } from '../../../../lib/decide/proof/proof.ts';
 import type { GuestDetail } from '../../../../lib/model/cluster/observation.ts';
@@ -57,6 +61,10 @@ for (const [what, { is, detail: patch, mac = OTHER_MAC, but }] of Object.entries
     assert.equal(rests.join().includes('CT 104 (tools) on pve2'), is !== 'ignored');
     assert.equal(textOf(joinAdvice(raise, ',')).includes('`pct stop 104` on pve2'), is !== 'ignored');
     assert.equal(rests.join().includes('another device may have'), is !== 'the responder');
+    assert.equal(
+      stopOtherGuests([...probes, ...probes], observation).length,
+      stopOtherGuests(probes, observation).length,
+    );
   });
 
 for (const [what, addresses, change] of [

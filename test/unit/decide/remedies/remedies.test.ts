@@ -122,3 +122,16 @@ test('an old copy on a failed node does not hide the restart of the current one'
     ],
   );
 });
+
+test('no program is told to resume a paused guest, or to override the brake for a mass failure', () => {
+  const kinds = (w: World, name: string): string[] =>
+    remediesOf(w.decides().gates.find(({ gate }) => gate === name)?.flip).map(({ kind }) => kind);
+  const paused = world().answers('dns', 'silent').failed().changeDetail('pve1', 101, { isPaused: true });
+  assert.deepEqual(kinds(paused, 'lock'), ['conditional']);
+  const massFailure = world()
+    .dies('pve1')
+    .answers('dns', 'silent')
+    .failed()
+    .but((w) => void (w.node('pve3').online = false));
+  assert.deepEqual(kinds(massFailure, 'nodes'), ['lose-data']);
+});
