@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withoutRepeats } from '../../../lib/decide/refusal.ts';
+import { shellStep, toRun } from '../../../lib/model/steps/steps.ts';
 import { adviceViolations } from '../../support/harness/advice-rule.ts';
 import { playHome } from '../../support/harness/one-guest.ts';
 
@@ -61,8 +62,8 @@ test('a clause is given once: a first step early, and a last step late', () => {
       ['fix a; move db', 'move web'],
     ],
     [
-      ['run `a; b`', 'run `a; c`'],
-      ['run `a; b`', 'run `a; c`'],
+      [toRun(shellStep('a; b', 'none')), toRun(shellStep('a; c', 'none'))],
+      [toRun(shellStep('a; b', 'none')), toRun(shellStep('a; c', 'none'))],
     ],
   ] as const)
     assert.deepEqual(withoutRepeats(steps), expected);

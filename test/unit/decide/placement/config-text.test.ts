@@ -8,6 +8,7 @@ import { unknownRootSettings } from '../../../../lib/decide/placement/root-setti
 import { hazardsOf } from '../../../../lib/features/drill/decide/hazards.ts';
 import { keyPrefixes } from '../../../../lib/model/cluster/config-keys.ts';
 import { configFacts, configFromText } from '../../../../lib/pve/replies/parse.ts';
+import { textOf } from '../../../../lib/util/advice.ts';
 import { configText } from '../../../../lib/util/text.ts';
 import { containerOf } from '../../../support/decide/parts.ts';
 
@@ -58,7 +59,7 @@ for (const type of ['lxc', 'qemu'] as const)
         ...hazardsOf(config, UNKNOWN_PRIVILEGES, 'a test copy', []),
       ];
       const shown = [
-        ...issues.flatMap(({ what, fix, fixWithoutNode }) => [what, fix, fixWithoutNode]),
+        ...issues.flatMap(({ what, fix, fixWithoutNode }) => [what, textOf(fix), textOf(fixWithoutNode)]),
         ...hostSettings(config).map(settingLabel),
         unknownRootSettings(config, []),
         ...bridges,
