@@ -48,14 +48,14 @@ describe('a node that has missed a failover', () => {
     assert.deepEqual(house.where('dns', 'web'), ['pve2/1000101', 'pve2/1000103']);
   });
 
-  story('gets one step at a time if the other node is lost', 'QDevice', async (house) => {
+  story('gets one step for all guests if the other node is lost', 'QDevice', async (house) => {
     await house.failOver();
     await house.step('kill pve2', 1, 'revive pve1', 6);
-    assert.match(house.home.inbox.at(-1)?.text ?? '', /^→ Power on pve2\. .* the newest backups\.$/m);
-    assert.deepEqual(lines(house), ['proxwarden failover dns web']);
-    await house.obey('pve1');
-    await house.step(3);
-    assert.deepEqual(lines(house), ['proxwarden failover --node pve2']);
+    assert.match(
+      house.home.inbox.at(-1)?.text ?? '',
+      /^→ Power on pve2\. .* the newest backups\. For the other/m,
+    );
+    assert.deepEqual(lines(house), ['proxwarden failover dns web', 'proxwarden failover --node pve2']);
     await house.obey('pve1');
     assert.deepEqual(house.where('dns', 'web', 'db'), ['pve1/2000101', 'pve1/2000103', 'pve1/1000102']);
   });
