@@ -1,6 +1,6 @@
 /** Converts the state from format 2 (0.12.0) to 3. */
 
-import * as z from 'zod';
+import { withSteps } from './advice.ts';
 import { fieldsOf, mapValues, type Fields } from './json.ts';
 
 export function stateFrom2(stored: unknown): unknown {
@@ -16,34 +16,6 @@ export function stateFrom2(stored: unknown): unknown {
       ? { ahead: { ...fieldsOf(ahead), found: found.map((warning) => withoutStep(warning, 'text')) } }
       : {}),
   };
-}
-
-const Advised = z.object({
-  next: z.string(),
-  remedies: z.array(
-    z.looseObject({ kind: z.string(), command: z.string().optional(), runOn: z.string().optional() }),
-  ),
-});
-
-/** The dangerous steps stood beside the text of the advice, and now stand in it. The next poll adds the others. */
-function withSteps(need: unknown): unknown {
-  const { data } = Advised.safeParse(need);
-  if (data === undefined) return need;
-  const parts: unknown[] = [];
-  let rest = data.next;
-  for (const { kind, command, runOn, ...facts } of data.remedies) {
-    const step = {
-      ...facts,
-      harm: kind,
-      ...(runOn === undefined ? {} : { runOn: { nodes: [runOn], isShown: false } }),
-    };
-    const [before, ...after] = command === undefined ? [] : rest.split(`\`${command}\``);
-    if (after.length === 0) parts.push({ ...step, byHand: '' });
-    else parts.push(before, { ...step, line: command });
-    if (after.length > 0) rest = after.join(`\`${command}\``);
-  }
-  const { remedies: _remedies, ...others } = fieldsOf(need);
-  return { ...others, next: { textAndSteps: [...parts, rest] } };
 }
 
 function withBareError(guest: unknown): unknown {

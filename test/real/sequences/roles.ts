@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import * as z from 'zod';
 import { DRILL_POOL, leavePoolStep } from '../../../lib/model/cluster/roles.ts';
+import { commandOf } from '../../../lib/util/advice.ts';
 import type { Cluster } from '../cluster.ts';
 import { Sequence } from '../sequence.ts';
 
@@ -83,7 +84,7 @@ export const standbyInService = new Sequence(
       const commands = findings
         .filter(({ id }) => id === 'standby-in-pool')
         .flatMap((finding) => finding.commands);
-      assert.deepEqual(commands, access === 'shell' ? [] : [leavePoolStep(vmid)]);
+      assert.deepEqual(commands, access === 'shell' ? [] : [commandOf(leavePoolStep(vmid))]);
       for (const command of commands)
         await cluster.root(other, command, (lab) => lab.shell(other, { kind: 'leave-pool', vmid }));
       assert.ok(!(await membersOf(cluster, DRILL_POOL)).includes(vmid));

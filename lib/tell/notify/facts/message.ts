@@ -1,6 +1,7 @@
 /** A message, and its adaptation to each service. Pure. */
 
 import { nodeOfHost, parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { INTERNAL } from '../../../model/internal.ts';
 import type { Item } from '../../../model/items.ts';
 import { proxwarden } from '../../../model/steps/actions.ts';
 import { textOf, type Step } from '../../../util/advice.ts';
@@ -17,7 +18,7 @@ export interface Message {
   /** Oldest first. The questions of the buttons have none, since they go only to ntfy. */
   readonly items?: readonly Item[];
   /** The steps that `text` shows. */
-  readonly steps?: readonly Step[];
+  readonly [INTERNAL]?: readonly Step[];
   /** Epoch ms of the newest notice. */
   readonly at: number;
   /** The status page that the message links to. */
@@ -50,7 +51,7 @@ export function testMessage(at: number): Message {
 /** Names the host for the commands in a message, because its reader may have several machines. */
 export function withHost(message: Message, host: string, runsOnAllNodes = false): Message {
   // In a mutual pair, and without quorum, some commands name their node.
-  const { steps = [] } = message;
+  const { [INTERNAL]: steps = [] } = message;
   if (!steps.some((step) => 'action' in step && step.runOn === undefined)) return message;
   if (!runsOnAllNodes) return { ...message, text: `${message.text}\nRun proxwarden on ${host}.` };
   const subjects = steps.flatMap(({ harm, subject = [] }) =>

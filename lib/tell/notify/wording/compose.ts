@@ -5,6 +5,7 @@
 
 import type { Kind } from '../../../model/about.ts';
 import { parseNodeKey } from '../../../model/cluster/node-key.ts';
+import { INTERNAL } from '../../../model/internal.ts';
 import type { Item } from '../../../model/items.ts';
 import { stepsOf, textOf, type Advice } from '../../../util/advice.ts';
 import { groupBy } from '../../../util/lists.ts';
@@ -92,7 +93,7 @@ export function composeMessage(
         ? noticeItems(notice, undefined).map((item) => ({ ...item, remedies: [] }))
         : noticeItems(notice, sections.find((section) => section.first === notice)?.steps[0]),
     ),
-    steps: [...current.flatMap(({ steps }) => steps), ...quoted].flatMap(stepsOf),
+    [INTERNAL]: [...current.flatMap(({ steps }) => steps), ...quoted].flatMap(stepsOf),
     at: Math.max(...shown.map((notice) => notice.at)),
   };
 }
