@@ -27,7 +27,7 @@ test('an early warning names its subject and the command, and groups certificate
       {
         key: 'tls-expires home',
         title: 'pve1 and pve2: its certificate expires in 9 d',
-        text: 'on that node: `pvecm updatecerts --force`',
+        text: '',
         next: 'pve1 and pve2: on that node: `pvecm updatecerts --force`',
       },
     ],
