@@ -40,7 +40,10 @@ test('rule 7, the right backup: an older backup of an online source needs an ope
   await bench.fail();
   const { outcome } = await bench.act();
   assert.equal(outcome.status, 'failed');
-  assert.match(outcome.text, /`proxwarden failover dns --backup nas:backup\S+ --accept-data-loss 2h`/);
+  assert.match(
+    textOf(outcome.next ?? ''),
+    /`proxwarden failover dns --backup nas:backup\S+ --accept-data-loss 2h`/,
+  );
   assert.deepEqual(bench.pve.copies(), ['pve1/101']);
   assert.ok(!bench.pve.writes.some((w) => w.startsWith('vzrestore')));
 });

@@ -103,6 +103,6 @@ test('a real hook inherits only HOME, and no shell expands its arguments', async
   t.after(() => delete process.env['SECRET']);
   await assert.rejects(
     runHooks(real, 'before', [{ path: file, args: ['$(id); `id`'], timeoutMs: 5000 }]),
-    (error: Error) => error.message.endsWith(': $(id); `id`|dns||/home/owner'),
+    (error: Error) => error.message.endsWith(": $(id); 'id'|dns||/home/owner"),
   );
 });

@@ -10,6 +10,7 @@ import {
   type Lineage,
 } from '../../../../lib/model/copies/lineage.ts';
 import { observe } from '../../../../lib/observe/observe.ts';
+import { withNext } from '../../../../lib/util/advice.ts';
 import { lineOf } from '../../../support/decide/parts.ts';
 import { ActEnvironment } from '../environment.ts';
 
@@ -31,7 +32,7 @@ async function guards(bench: ActEnvironment, pve: 8 | 9 = 8): Promise<unknown[]>
 
 async function settle(bench: ActEnvironment): Promise<string[]> {
   const left = await bench.run(reconcile(bench.context, await look(bench)));
-  return left.map((f) => f.text);
+  return left.map(withNext);
 }
 
 /** `on`: the copy's present node, if that is not the one in its line. */
@@ -241,7 +242,7 @@ test('skips a guest with a running operation, and only reports a guest in observ
   const [told, ...more] = await look(observed);
   assert.deepEqual([told?.act, more], [null, []]);
   assert.match(
-    told?.text ?? '',
+    withNext(told ?? assert.fail()),
     /^CT 101 on pve1 is an old copy .*; no action taken because the guest has mode: observe; run `pct set 101 --onboot 0 && pct stop 101` on pve1$/,
   );
 });

@@ -3,9 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { INTERNAL } from '../../../../lib/model/internal.ts';
+import { proxwarden } from '../../../../lib/model/steps/actions.ts';
 import { noticeOf } from '../../../../lib/tell/notify/events/event-notices.ts';
 import type { Notice } from '../../../../lib/tell/notify/facts/notices.ts';
 import { composeMessage } from '../../../../lib/tell/notify/wording/compose.ts';
+import { advice, textOf, type Advice } from '../../../../lib/util/advice.ts';
 import { EVENTS } from '../events.ts';
 import { NOW } from './about.ts';
 
@@ -24,19 +26,26 @@ for (const isNodeOffline of [true, false])
     assert.equal(text.includes('http://web/'), !isNodeOffline);
   });
 
-function stepsFor(steps: Readonly<Record<string, string>>): string[] {
+function stepsFor(steps: Readonly<Record<string, Advice>>): string[] {
   const notices = Object.entries(steps).map(([name, next]) => ({ ...down(name, true), next }));
   return composeMessage(notices, NOW)
     .text.split('\n')
     .filter((line) => line.startsWith('→'));
 }
 
-const [WEB, DB] = ['`proxwarden failover web --backup a`', '`proxwarden failover db --backup b`'];
+const [WEB, DB] = [
+  proxwarden('failover', 'web', { backup: 'a' }),
+  proxwarden('failover', 'db', { backup: 'b' }),
+];
 
 test('steps that differ only in their command are joined', () =>
-  assert.deepEqual(stepsFor({ web: `if it stays down, run ${WEB}`, db: `if it stays down, run ${DB}` }), [
-    `→ If it stays down, run ${WEB} and ${DB}.`,
-  ]));
+  assert.deepEqual(
+    stepsFor({ web: advice`if it stays down, run ${WEB}`, db: advice`if it stays down, run ${DB}` }),
+    [`→ If it stays down, run ${textOf(WEB)} and ${textOf(DB)}.`],
+  ));
 
 test('steps with different conditions stay apart', () =>
-  assert.equal(stepsFor({ web: `if it stays down, run ${WEB}`, db: `if it hangs, run ${DB}` }).length, 2));
+  assert.equal(
+    stepsFor({ web: advice`if it stays down, run ${WEB}`, db: advice`if it hangs, run ${DB}` }).length,
+    2,
+  ));
