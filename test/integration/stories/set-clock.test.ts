@@ -12,9 +12,10 @@ const forgetMails: StoryStep = ({ mails }) => void mails.splice(0);
 function isAlerted(node: string): StoryStep {
   return ({ mails }) => {
     const texts = mails.map(({ subject, text }) => `${subject}\n${text}`);
-    assert.equal(
-      texts.filter((text) => text.includes(`failover --node ${node}`)).length,
-      1,
+    // The warning about the clock repeats the open step, unless it arrives together with the alert.
+    const [alert, ...repeats] = texts.filter((text) => text.includes(`failover --node ${node}`));
+    assert.ok(
+      alert !== undefined && repeats.every((text) => /^Also: [^]*clock/m.test(text)),
       texts.join('\n'),
     );
     assert.doesNotMatch(texts.join('\n'), /Earlier|Resolved|This is over/);
