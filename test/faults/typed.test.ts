@@ -128,6 +128,9 @@ async function typed({ scenario: name, text }: Advice): Promise<string> {
     // Where the advice says to remove the cause first, or to wait until it is gone, the operator does.
     if (/check the load|and `proxwarden unpause`|once \S+ responds, run `proxwarden failback/.test(real))
       await carryOut(stage, 'no faults');
+    // A node that misreads every archive can restore nothing, whereas this advice is about one bad archive.
+    if (name === 'failback-archive-fails' && real.includes('→ repeat the failback'))
+      await carryOut(stage, 'pve1 reads archives rightly');
     // The originals of an unplugged node run until the operator stops them at its console.
     if (real.includes('unplug its network cable')) await carryOut(stage, 'two copies may run');
     const [, survivor] = /then run `pvecm expected 1` on (\w+)/.exec(real) ?? [];
