@@ -131,7 +131,14 @@ for (const when of ['before', 'after'])
 
 test('after a power cut that kills one node, the other asks at a terminal whether that has run alone', async (t) => {
   const play = await clusterOf(t, 2);
-  await play('kill pve1', 'kill pve2', 'wait 10m', 'revive pve2', 5, 'expect subjects pve1 is down');
+  await play(
+    'kill pve1',
+    'kill pve2',
+    'wait 10m',
+    'revive pve2',
+    5,
+    'expect subjects db, web and node pve1 are down',
+  );
   await play(`${WITHOUT_PVE1} --yes`, 'expect said /at a terminal/');
   await play(
     'answer yes',
