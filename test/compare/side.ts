@@ -24,7 +24,10 @@ import { Result } from './outcome.ts';
 
 export const CACHE = '.build/compare';
 
-/** The lab's model of the boot hold. The hold is a part of the program, so each side plays with its own. */
+/**
+ * The lab's model of the boot hold. The hold is a part of the program, so each side plays with its own. A release from
+ * before this file plays with the working tree's.
+ */
 const HOLD = 'lib/lab/cluster/boot-hold.ts';
 
 /** Lets the harness run the commands and the boot hold of the sources in `dir`. */
@@ -36,7 +39,9 @@ function programFrom(dir: string): Plugin {
         relative('.', importer).startsWith('test/') ? { path: join(dir, path.replace(/^[./]+/, '')) } : null,
       );
       bundler.onLoad({ filter: /boot-hold\.ts$/ }, ({ path }) =>
-        relative('.', path) === HOLD ? { contents: readFileSync(join(dir, HOLD)), loader: 'ts' } : null,
+        relative('.', path) === HOLD && existsSync(join(dir, HOLD))
+          ? { contents: readFileSync(join(dir, HOLD)), loader: 'ts' }
+          : null,
       );
     },
   };

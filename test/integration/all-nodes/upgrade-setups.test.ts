@@ -1,7 +1,7 @@
 /** Upgrades from the previous release with watchdogs, in a mutual pair and during an operation, and the way back. */
 
 import assert from 'node:assert/strict';
-import { renameSync } from 'node:fs';
+import { readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { playHome, AUTOMATIC } from '../../support/harness/one-guest.ts';
@@ -111,6 +111,12 @@ describe('on a single host', { skip }, () => {
   function goBack(stage: Stage): void {
     const dir = stage.stateOf('a');
     renameSync(join(dir, `state.format-${OLD}.json`), join(dir, 'state.json'));
+    const journals = readdirSync(dir, { recursive: true, encoding: 'utf8' }).filter(
+      (file) =>
+        /^[^/]+\/op-.*\.json$/.test(file) && readFileSync(join(dir, file), 'utf8').includes('"version": 4'),
+    );
+    assert.notDeepEqual(journals, []);
+    for (const file of [...journals, 'outbox.json']) rmSync(join(dir, file), { force: true });
     older.add('a');
   }
 
