@@ -1,5 +1,6 @@
 /** Reminds the operator once of the kept archives (model/copies/kept-archive.ts), which nothing deletes automatically. */
 
+import { accountOf, freeBytes } from '../../decide/space/account.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import { recordedArchives } from '../../model/copies/kept-archive.ts';
@@ -36,9 +37,7 @@ export async function remindOfKeptArchives(
   const isDue = waiting.some(
     ({ volids, storages }) =>
       volids.every((volid) => now - (known.replacedOriginals[archiveOf(volid)] ?? 0) >= WEEK_MS) ||
-      storages.some(
-        ({ total, used }) => total !== null && used !== null && total - used < total * SHORT_SHARE,
-      ),
+      storages.some((storage) => freeBytes(storage) < (accountOf(storage)?.total ?? 0) * SHORT_SHARE),
   );
   // The operator needs the result of the failback first.
   const isSettled = Object.entries(known.containers).every(

@@ -3,8 +3,9 @@
  * storage, and drops both on NFS. Only root may choose another place, so the root shell starts such a backup.
  */
 
-import { floorOf, SYSTEM_STORAGE } from '../../decide/backups/archive-space.ts';
-import { GROWTH_FACTOR } from '../../decide/backups/keepers.ts';
+import { SYSTEM_STORAGE } from '../../decide/backups/archive-space.ts';
+import { accountOf, floorFor, spareFor } from '../../decide/space/account.ts';
+import { GROWTH_FACTOR } from '../../decide/space/archive-size.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -46,11 +47,10 @@ export async function findLocalTmpdir(
   const sizes = config.mounts
     .filter(({ kind, backup }) => kind === 'volume' && backup)
     .map(({ key, bytes }) => (key === 'rootfs' && used != null ? used * GROWTH_FACTOR : (bytes ?? Infinity)));
-  const { at, status } = system;
-  const floorBytes = floorOf(status, 'backup');
-  return status.total - status.used - sum(sizes) < floorBytes
+  const account = accountOf(system.status);
+  return spareFor(account, 'backup') < sum(sizes)
     ? null
-    : { directory: at.directory, floorBytes };
+    : { directory: system.at.directory, floorBytes: floorFor(account, 'backup') };
 }
 
 /** Like `PveApi.vzdump`. `before`: the tasks that already existed. */

@@ -3,6 +3,7 @@
  * Proxmox VE does not: it fills the disk, and then writes to /etc/pve hang on that node.
  */
 
+import { accountOf } from '../../decide/space/account.ts';
 import { taskName, type TaskRecord } from '../../model/operation.ts';
 import { onNode, shellStep, toRun } from '../../model/steps/steps.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -181,14 +182,14 @@ function freeSpaceReader(
   };
   return async (limitMs, signal) => {
     try {
-      const { total, used, isOfApi } = await withDeadline(context.runtime.clock, limitMs, signal, (limited) =>
+      const reading = await withDeadline(context.runtime.clock, limitMs, signal, (limited) =>
         Promise.any([
           ...(direct === undefined ? [] : [byShell(direct, limited)]),
           ...(needsApi && id !== undefined ? [byApi(id, limited)] : []),
         ]),
       );
-      [failures, needsApi] = [0, isOfApi];
-      return { free: total - used };
+      [failures, needsApi] = [0, reading.isOfApi];
+      return { free: accountOf(reading).free };
     } catch (error) {
       const causes: unknown[] = error instanceof AggregateError ? error.errors : [error];
       for (const cause of causes)

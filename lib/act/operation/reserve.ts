@@ -1,18 +1,15 @@
 /** Checks that an archive leaves enough free space on a node's own storage, which is usually its system disk. */
 
 import {
-  ARCHIVE_SHARE,
-  floorOf,
   hasReserve,
-  lastArchiveBytes,
   spaceRefusal,
   SYSTEM_STORAGE,
   type SpaceRefusal,
-  type Writer,
-  poolFloorOf,
 } from '../../decide/backups/archive-space.ts';
-import { GROWTH_FACTOR, type NodeStorage } from '../../decide/backups/keepers.ts';
+import type { NodeStorage } from '../../decide/backups/keepers.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
+import { accountOf, floorFor, spareFor, type Writer } from '../../decide/space/account.ts';
+import { GROWTH_FACTOR, lastArchiveBytes, nextArchiveBytes } from '../../decide/space/archive-size.ts';
 import { awaitedBytes } from '../../decide/times/forecast.ts';
 import type { StorageStatus, StorageView } from '../../model/cluster/storage.ts';
 import type { TaskRecord } from '../../model/operation.ts';
@@ -128,7 +125,9 @@ export async function refuseBackup(
     Math.max(free - floor - temporary, 0),
   ];
   // If the last archive would have fitted, the guest has grown.
-  const bytes = Math.ceil(last > tried ? last : Math.max(dataBytes * ARCHIVE_SHARE, tried * GROWTH_FACTOR));
+  const bytes = Math.ceil(
+    last > tried ? last : Math.max(nextArchiveBytes(undefined, dataBytes).likely, tried * GROWTH_FACTOR),
+  );
   // The temporary files come first, so a stop tells little about the archive. It is no larger than they are.
   const refusal = spaceRefusal(where, { free, floor, bytes: Math.max(bytes, temporary), temporary }, spare);
   // The backups of a move or a cleanup are no part of the guest's protection, and their operation reports the failure.
@@ -159,26 +158,28 @@ async function readSpace(
 ): Promise<Space> {
   // Unlike vzdump, a copy would not notice that the storage is inactive, which only the API reports.
   const byShell = writer === 'copy' ? null : await tryMeasuring(context, place);
-  const status = byShell?.status ?? (await statusOf(context, place.cluster, place));
-  const [free, floor] = [status.total - status.used, floorOf(status, writer)];
+  const account = accountOf(byShell?.status ?? (await statusOf(context, place.cluster, place)));
+  const [free, floor] = [account.free, floorFor(account, writer)];
   const thin = await readThinPool(context, place, storages);
   const direct = byShell === null ? undefined : { ...byShell.at, pool: thin?.name };
   if (thin === null) return { free, floor, direct };
   const id = storages.find(
     ({ node, storage }) => node === place.node && thin.storages.includes(storage),
   )?.storage;
-  const pool = {
-    name: id ?? thin.name,
-    isListed: id !== undefined,
-    free: thin.total - thin.used,
-    floor: poolFloorOf(thin, writer),
-  };
+  const name = id ?? thin.name;
   // Guests that are down get their space first. The pool's own floor stays, since their restores lower its free space.
   const running = writer === 'backup' ? context.operations.running() : [];
-  const awaited = awaitedBytes(running, context.state.read(), { node: place.node, storage: pool.name });
-  const spare = pool.free - pool.floor - awaited;
+  const awaited = awaitedBytes(running, context.state.read(), { node: place.node, storage: name });
+  const ofPool = accountOf({ ...thin, type: 'lvmthin' }, awaited);
+  const pool = {
+    name,
+    isListed: id !== undefined,
+    free: ofPool.free,
+    floor: floorFor(ofPool, writer),
+    awaited,
+  };
   // The file system counts a write at once, and the pool only once it has left the page cache.
-  return { free, floor: Math.max(floor, Math.floor(free - spare)), pool: { ...pool, awaited }, direct };
+  return { free, floor: Math.max(floor, Math.floor(free - spareFor(ofPool, writer))), pool, direct };
 }
 
 /** The storage or its pool, whichever has less to spare. */

@@ -5,7 +5,6 @@
 
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import type { StorageView } from '../../model/cluster/storage.ts';
 import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { TransferProblem } from '../../model/state/copying.ts';
@@ -17,13 +16,6 @@ export interface NodeStorage {
   readonly node: string;
   readonly storage: string;
 }
-
-/** A full system disk makes writes to /etc/pve hang, even after space has been freed. */
-const RESERVE = { share: 0.1, minBytes: 5 * 1024 ** 3 } as const;
-/** A guest may grow by this factor between two backups. */
-export const GROWTH_FACTOR = 1.2;
-/** The storage types that can share their free space with a directory. */
-const FILE_SYSTEMS = ['dir', 'btrfs', 'zfspool'];
 
 /** The guest's storages that take part in the copying, in the inventory's order. Empty without `backup.copy`. */
 export function nodeStoragesOf(
@@ -90,29 +82,4 @@ export function transferProblemOf(
     ...records.map(({ sharing }) => sharing),
     ...records.map(({ problems }) => getOwn(problems, guest.name)),
   ].find((problem) => problem !== undefined);
-}
-
-/** The bytes that always stay free on a file system of this size. */
-export function reserveOf(total: number): number {
-  return Math.ceil(Math.max(total * RESERVE.share, RESERVE.minBytes));
-}
-
-/** The free space that must remain on a storage of guests, for file system overhead and for their writes. */
-export function freeSpaceReserve({ type, total }: Pick<StorageView, 'type' | 'total'>): number {
-  // Plain LVM shares nothing, so a full volume group harms no guest.
-  return type === 'lvm' ? 0 : Math.min(3 * 1024 ** 3, (total ?? 0) / 10);
-}
-
-/**
- * Whether two storages of a node take their space from the same disk. Proxmox VE does not report that. Directories on
- * one file system have the same size, and the datasets of a ZFS pool the same free space.
- */
-export function sharesSpace(a: StorageView, b: StorageView | undefined): boolean {
-  if (b === undefined || ![a, b].every(({ type, shared }) => !shared && FILE_SYSTEMS.includes(type ?? 'dir')))
-    return false;
-  return a.total === b.total || Math.abs(freeBytes(a) - freeBytes(b)) <= freeBytes(a) / 100;
-}
-
-export function freeBytes({ total, used }: StorageView): number {
-  return (total ?? 0) - (used ?? 0);
 }

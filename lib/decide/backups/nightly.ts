@@ -16,7 +16,7 @@ import { proxwarden } from '../../model/steps/actions.ts';
 import { advice } from '../../util/advice.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS, WEEK_MS } from '../../util/units.ts';
 import { clustersOf } from '../copies/clusters-and-vmids.ts';
-import { floorOf, poolFloorOf } from './archive-space.ts';
+import { accountOf, spareFor } from '../space/account.ts';
 import { jobsCovering, writesToBackupStorage } from './job-coverage.ts';
 import { jobIntervalMs } from './job-interval.ts';
 import { storageOfNode, nodeStoragesOf } from './keepers.ts';
@@ -89,11 +89,10 @@ export function isKnownNotToFit(
 ): boolean {
   if (current === null || unsaved?.bytes === undefined || Math.abs(now - unsaved.at) >= WEEK_MS) return false;
   const own = unsaved.pool ?? storageOfNode(guest, view, current.node);
-  const { total = null, used = null } =
-    view?.storages.find(({ storage, node }) => storage === own && node === current.node) ?? {};
-  const need = unsaved.bytes + (unsaved.temporary ?? 0);
-  const floor = unsaved.pool === undefined ? floorOf : poolFloorOf;
-  return total !== null && used !== null && total - used - floor({ total, used }, 'backup') < need;
+  const account = accountOf(
+    view?.storages.find(({ storage, node }) => storage === own && node === current.node),
+  );
+  return account !== null && spareFor(account, 'backup') < unsaved.bytes + (unsaved.temporary ?? 0);
 }
 
 /** The last 00:30 in local time, and the next one. That time exists on each day, also with daylight saving time. */

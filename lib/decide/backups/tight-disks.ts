@@ -5,8 +5,8 @@ import type { ConditionKey } from '../../model/conditions.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
 import { formatSize } from '../../util/units.ts';
-import { STOP_MARGIN } from './archive-space.ts';
-import { reserveOf, type NodeStorage } from './keepers.ts';
+import { accountOf, floorFor, STOP_MARGIN } from '../space/account.ts';
+import type { NodeStorage } from './keepers.ts';
 
 export interface TightDisk extends NodeStorage {
   readonly key: ConditionKey;
@@ -24,13 +24,13 @@ export function tightDisks(
   const watched = Object.values(guests).flatMap((guest) =>
     guest.cluster === cluster && guest.mode === 'protect' ? (guest.backup.copy?.from ?? []) : [],
   );
-  return storages.flatMap(({ storage, node, active, shared, total, used }) => {
+  return storages.flatMap((each) => {
+    const [{ storage, node, active, shared }, account] = [each, accountOf(each)];
     const isOnline = nodes.some(({ name, online }) => name === node && online);
-    if (!watched.includes(storage) || shared || !active || !isOnline || total === null || used === null)
-      return [];
+    if (!watched.includes(storage) || shared || !active || !isOnline || account === null) return [];
     const key = `space ${cluster}/${storage} on ${node}` as const;
-    const [free, reserve] = [Math.max(total - used, 0), reserveOf(total)];
-    const recovered = reserve + STOP_MARGIN;
+    const [free, reserve] = [account.free, floorFor(account, 'copy')];
+    const recovered = floorFor(account, 'backup');
     if (free >= (Object.hasOwn(needs, key) ? recovered : reserve + STOP_MARGIN / 4)) return [];
     const text = `${storage} on ${node} has only ${formatSize(free)} free (its reserve is ${formatSize(reserve)}); once a system disk is full, its node can no longer start or change guests`;
     // Whole GiB, since a system disk keeps changing a little.

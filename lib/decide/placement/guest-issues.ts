@@ -13,13 +13,13 @@ import { proxwarden } from '../../model/steps/actions.ts';
 import { shellStep, toRun } from '../../model/steps/steps.ts';
 import { advice, type Advice } from '../../util/advice.ts';
 import { configText, shellWord } from '../../util/text.ts';
+import type { Claims } from '../space/claims.ts';
 import { restoresAsRoot } from './host-settings.ts';
 import {
   blockingIssue,
   GRANT_SYS_MODIFY,
   issueOfSource,
   lossIssue,
-  type ReservedSpace,
   type RestoreIssue,
   type RestorePrivileges,
   type RestoreTarget,
@@ -36,7 +36,7 @@ export function restoreTarget(
   reserved: {
     readonly memory: number;
     readonly memoryUsed: number;
-    readonly disk: (storage: StorageView) => ReservedSpace;
+    readonly disk: (storage: StorageView) => Claims;
     readonly devices?: RestoreTarget['reservedDevices'];
   } = { memory: 0, memoryUsed: 0, disk: () => ({ size: 0, need: 0 }) },
 ): RestoreTarget {

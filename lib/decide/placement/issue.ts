@@ -7,6 +7,7 @@ import type { StorageView } from '../../model/cluster/storage.ts';
 import { proxwarden } from '../../model/steps/actions.ts';
 import { shellStep, toRun } from '../../model/steps/steps.ts';
 import { advice, type Advice } from '../../util/advice.ts';
+import type { Claims } from '../space/claims.ts';
 
 export interface RestoreIssue {
   /**
@@ -50,17 +51,11 @@ export interface ResourceNeeds {
   readonly disk: (storage: StorageView) => number;
 }
 
-/** Bytes of a storage that other restores will take: by their disks' sizes, and by their known need. */
-export interface ReservedSpace {
-  readonly size: number;
-  readonly need: number;
-}
-
 /** The facts about a node that could take the copy. */
 export interface RestoreTarget extends Readonly<NodeHardware> {
   readonly node: string;
   /** The storages of this node. */
-  readonly storages: readonly (StorageView & { readonly promised?: ReservedSpace })[];
+  readonly storages: readonly (StorageView & { readonly promised?: Claims })[];
   /** Bridges and vnets; null: not read. */
   readonly bridges: readonly Bridge[] | null;
   /** The cluster's other nodes. */

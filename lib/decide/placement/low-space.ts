@@ -5,7 +5,7 @@ import type { StorageView } from '../../model/cluster/storage.ts';
 import { forNode, shellStep } from '../../model/steps/steps.ts';
 import { advice, type Advice } from '../../util/advice.ts';
 import { formatSize } from '../../util/units.ts';
-import { freeSpaceReserve } from './disk-space.ts';
+import { accountOf, floorFor } from '../space/account.ts';
 
 /** These types contain little else than guests' disks, which take their space only when they are written. */
 const POOL_TYPES: readonly string[] = ['lvmthin', 'zfspool', 'btrfs', 'rbd'];
@@ -33,8 +33,10 @@ function placeOf({ storage, node, shared }: StorageView): string {
 /** Whether the storage still exists, but no online node reports its free space. */
 export function isUnmeasured({ nodes, storages }: ClusterView, place: string): boolean {
   const listed = storages.filter((storage) => placeOf(storage) === place);
-  const isMeasured = ({ node, active, total, used }: StorageView): boolean =>
-    active && total !== null && used !== null && nodes.some(({ name, online }) => name === node && online);
+  const isMeasured = (storage: StorageView): boolean =>
+    storage.active &&
+    accountOf(storage) !== null &&
+    nodes.some(({ name, online }) => name === storage.node && online);
   return listed.length > 0 && !listed.some(isMeasured);
 }
 
@@ -43,15 +45,15 @@ export function lowStorages(view: ClusterView, { hasDisks, wasLow }: LowSpaceOpt
   const online = new Set(view.nodes.flatMap(({ name, online: isOnline }) => (isOnline ? [name] : [])));
   const hosts = new Set(view.guests.flatMap(({ node, status }) => (status === 'running' ? [node] : [])));
   const found = view.storages.flatMap((each): LowStorage[] => {
-    const { storage, node, active, content, type, total, used } = each;
+    const [{ storage, node, active, content, type }, account] = [each, accountOf(each)];
     const isPool =
       POOL_TYPES.includes(type ?? '') && content.some((kind) => kind === 'rootdir' || kind === 'images');
-    if (!active || total === null || used === null || !online.has(node)) return [];
+    if (!active || account === null || !online.has(node)) return [];
     if (!isPool && hasDisks?.(each) !== true) return [];
     const place = placeOf(each);
     // Stopping its guests does not empty a pool.
     if (!hosts.has(node) && wasLow?.(place) !== true) return [];
-    const [free, reserve] = [Math.max(total - used, 0), freeSpaceReserve(each)];
+    const [free, reserve] = [account.free, floorFor(account, 'restore')];
     if (free >= reserve * (wasLow?.(place) === true ? RECOVERY_FACTOR : 1)) return [];
     return [
       {

@@ -6,27 +6,17 @@
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import type { ClusterView, GuestView, Observation } from '../../model/cluster/observation.ts';
-import type { StorageView } from '../../model/cluster/storage.ts';
 import { roleInView } from '../../model/copies/guest-role.ts';
 import type { Reservations, PendingCopy } from '../../model/copies/pending-copy.ts';
 import type { ResourceDemand } from '../../model/decision.ts';
 import type { Target } from '../../model/inventory/inventory.ts';
 import { HOUR_MS } from '../../util/units.ts';
+import { claim } from '../space/claims.ts';
 
 /** After this time a copy uses what it needs. Until then its whole limit is reserved. */
 const SETTLED_MS = HOUR_MS;
 /** A node starts its guests one after the other, each with its own delay. */
 const BOOTING_S = 300;
-
-/** The key of a storage of one node, or of a shared one that all nodes of the cluster see. */
-export function diskKey(cluster: string, { node, storage, shared }: StorageView): string {
-  return `${cluster}/${shared ? '' : node}/${storage}`;
-}
-
-/** The key of the space that restores are known to need on a storage. `diskKey` counts the size of their disks. */
-export function diskNeedKey(cluster: string, storage: StorageView): string {
-  return `${diskKey(cluster, storage)} need`;
-}
 
 /** The key of the memory that can't be freed. */
 export function usedMemoryKey(target: Target): string {
@@ -48,11 +38,9 @@ export function reserve(
   add(reserved, nodeKey(target), takes.memory ?? 0);
   add(reserved, usedMemoryKey(target), takes.memoryUsed ?? 0);
   for (const path of takes.devices ?? []) add(reserved, deviceKey(target, path), 1);
-  for (const [name, bytes] of Object.entries(takes.disks)) {
+  for (const [name, size] of Object.entries(takes.disks)) {
     const storage = view?.storages.find((s) => s.node === target.node && s.storage === name);
-    if (storage === undefined) continue;
-    add(reserved, diskKey(target.cluster, storage), bytes);
-    add(reserved, diskNeedKey(target.cluster, storage), unwrittenBytes(storage, takes.needs?.[name]));
+    if (storage !== undefined) claim(reserved, target.cluster, storage, { size, need: takes.needs?.[name] });
   }
 }
 
@@ -88,17 +76,6 @@ export function existingReservations(
         add(reserved, nodeKey(target), Math.max((guest.memMax ?? 0) - usedBy(guest), 0));
     }
   return reserved;
-}
-
-/** The part of a restore's need that the storage's use does not include yet. */
-function unwrittenBytes(
-  { node, used }: StorageView,
-  need: NonNullable<ResourceDemand['needs']>[string] | undefined,
-): number {
-  if (need === undefined) return 0;
-  // After a failed attempt, the restore goes to a node whose earlier use is not known.
-  const written = node === need.node && used !== null ? Math.max(used - need.usedBefore, 0) : 0;
-  return need.bytes - written;
 }
 
 function add(reserved: Reservations, key: string, bytes: number): void {

@@ -12,6 +12,7 @@ import type { State } from '../../model/state/state.ts';
 import { sum } from '../../util/lists.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { sortForRecovery } from '../placement/recovery-order.ts';
+import { unwrittenBytes } from '../space/claims.ts';
 import { formatRoughDuration, type DurationEstimator } from './estimates.ts';
 import { estimateRecoveryTimes } from './queue.ts';
 
@@ -138,7 +139,10 @@ export function expectedArrivals(
   return arrivals;
 }
 
-/** The bytes that the restores of the expected guests need on a node's storage, including those of queued guests. */
+/**
+ * The claims of the expected guests on a node's storage, including those of queued guests. Archives grow there too, so
+ * the storage's use does not show what a restore has written.
+ */
 export function awaitedBytes(
   running: readonly Operation[],
   state: Pick<State, 'containers' | 'lastSeenOnline'>,
@@ -151,7 +155,7 @@ export function awaitedBytes(
     ...running.map((op) => [op.container, hasCopy(op) ? undefined : op.action?.takes?.needs] as const),
   ]);
   const awaited = [...expectedArrivals(running, state).keys()].map((name) => needs.get(name)?.[storage]);
-  return sum(awaited.map((need) => (need?.node === node ? need.bytes : 0)));
+  return sum(awaited.map((need) => (need?.node === node ? unwrittenBytes(need, { node, used: null }) : 0)));
 }
 
 /** Whether a planned move has kept its guest down for no longer than the operator was told. */

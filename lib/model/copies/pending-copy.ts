@@ -22,5 +22,5 @@ export interface PendingCopy {
   readonly takes: ResourceDemand | null;
 }
 
-/** Bytes that are reserved on nodes and storages. The keys are those of decide/placement/reservations.ts. */
+/** Bytes that are reserved on nodes and storages. The keys are those of decide/placement/reservations.ts and decide/space/claims.ts. */
 export type Reservations = Map<string, number>;

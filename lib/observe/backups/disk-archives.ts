@@ -1,7 +1,8 @@
 /** Lists the archives that take the space of a node's disk, for the advice on freeing it. Read-only. */
 
 import { spareArchives } from '../../decide/backups/archive-space.ts';
-import { sharesSpace, type NodeStorage } from '../../decide/backups/keepers.ts';
+import type { NodeStorage } from '../../decide/backups/keepers.ts';
+import { sharesSpace } from '../../decide/space/account.ts';
 import type { GuestView } from '../../model/cluster/observation.ts';
 import type { BackupView } from '../../model/cluster/storage.ts';
 import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';

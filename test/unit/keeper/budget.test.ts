@@ -1,13 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  floorOf,
-  freeingAdvice,
-  poolFloorOf,
-  spareArchives,
-} from '../../../lib/decide/backups/archive-space.ts';
+import { freeingAdvice, spareArchives } from '../../../lib/decide/backups/archive-space.ts';
 import { bestBudget, budget, type BudgetGuest, type BudgetNode } from '../../../lib/decide/backups/budget.ts';
 import { nightAround, nightlyStep } from '../../../lib/decide/backups/nightly.ts';
+import { accountOf, floorFor } from '../../../lib/decide/space/account.ts';
 import type { NightlyRecord } from '../../../lib/model/state/nightly.ts';
 import { textOf } from '../../../lib/util/advice.ts';
 import { backupOf, containerOf, GIB, HOUR, NOW } from '../../support/decide/parts.ts';
@@ -75,7 +71,9 @@ test('the keeper is the first target with the space, and if possible with the me
 test('a copy leaves the reserve, a backup 2 GiB more, and a failback half of it or most of what is free', () => {
   const floors = (total: number, free: number): number[] =>
     (['copy', 'backup', 'failback'] as const).map((writer) =>
-      Number((floorOf({ total: total * GIB, used: (total - free) * GIB }, writer) / GIB).toFixed(1)),
+      Number(
+        (floorFor(accountOf({ total: total * GIB, used: (total - free) * GIB }), writer) / GIB).toFixed(1),
+      ),
     );
   assert.deepEqual(
     [floors(100, 50), floors(20, 10), floors(100, 4)],
@@ -90,7 +88,8 @@ test('a copy leaves the reserve, a backup 2 GiB more, and a failback half of it 
 test('in a thin pool, only a failback may use a part of the reserve, and never the last 2 GiB', () => {
   const floors = (free: number): number[] =>
     (['copy', 'backup', 'failback'] as const).map(
-      (writer) => poolFloorOf({ total: 100 * GIB, used: (100 - free) * GIB }, writer) / GIB,
+      (writer) =>
+        floorFor(accountOf({ type: 'lvmthin', total: 100 * GIB, used: (100 - free) * GIB }), writer) / GIB,
     );
   assert.deepEqual(
     [floors(50), floors(1)],

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sharesSpace } from '../../../lib/decide/backups/keepers.ts';
 import { notesOfCopiedArchive } from '../../../lib/decide/backups/notes.ts';
+import { sharesSpace } from '../../../lib/decide/space/account.ts';
 import { afterFailure, dueArchive, msUntilRetry } from '../../../lib/features/keeper/decide/due.ts';
 import { placeOn } from '../../../lib/features/keeper/decide/layout.ts';
 import { surplusArchives } from '../../../lib/features/keeper/decide/surplus.ts';

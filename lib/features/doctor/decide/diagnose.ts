@@ -3,6 +3,7 @@
 import { backupListProblem } from '../../../decide/backups/fresh-backup.ts';
 import { restoreStoragesIn } from '../../../decide/copies/clusters-and-vmids.ts';
 import { copyName } from '../../../decide/copies/names.ts';
+import { freeSpaces } from '../../../decide/space/account.ts';
 import { storedKind } from '../../../model/cluster/guest-kind.ts';
 import { fencesIn, nodeKey } from '../../../model/cluster/node-key.ts';
 import { drillHistoryText } from '../../../model/copies/drill-text.ts';
@@ -248,7 +249,7 @@ function storageSummary({ view, facts }: ClusterContext, id: string): string {
   const on = view?.storages.filter((s) => s.storage === id && s.active) ?? [];
   const type = facts.storages?.find((s) => s.storage === id)?.type;
   const [first] = on;
-  const free = on.flatMap((s) => (s.total === null || s.used === null ? [] : [s.total - s.used]));
+  const free = freeSpaces(on);
   return [
     ...(type === undefined ? [] : [type]),
     first?.shared === true ? 'shared' : 'local',

@@ -3,14 +3,15 @@
  * data or hardware, and which the copy omits. Pure.
  */
 
-import { freeSpaceReserve, type RestoreContent } from '../../../decide/placement/disk-space.ts';
+import type { RestoreContent } from '../../../decide/placement/disk-space.ts';
 import { guestIssues } from '../../../decide/placement/guest-issues.ts';
 import type { RestoreIssue, RestorePrivileges } from '../../../decide/placement/issue.ts';
 import { storageForDisk } from '../../../decide/placement/mounts.ts';
 import { backupOmissions } from '../../../decide/placement/omissions.ts';
 import type { PlacementInput } from '../../../decide/placement/placement-input.ts';
-import { diskKey } from '../../../decide/placement/reservations.ts';
 import { layoutOn, restoreContentOf, resourceDemandOf } from '../../../decide/placement/resource-demand.ts';
+import { accountOf, floorFor } from '../../../decide/space/account.ts';
+import { claimsOn } from '../../../decide/space/claims.ts';
 import type { ArchivedConfig, Mount } from '../../../model/cluster/guest-config.ts';
 import { isDeletedFromCopy, isUsbKey } from '../../../model/cluster/resource-mappings.ts';
 import { isPbsSnapshot } from '../../../model/cluster/volid.ts';
@@ -84,14 +85,14 @@ export function capacityProblem(input: PlacementInput, target: Target, copies = 
     const storage = observation.clusters[cluster]?.storages.find(
       (s) => s.node === node && s.storage === name,
     );
-    if (storage === undefined || storage.total === null || storage.used === null)
-      return `the free space of ${name} is unknown`;
+    const account = accountOf(storage);
+    if (storage === undefined || account === null) return `the free space of ${name} is unknown`;
     const here = unsized.filter(({ key }) => storageForDisk(failover, key) === name);
     const data = unsizedVolumeBytes(here, restoreContentOf(input));
     if (data === null)
       return `${listed(here.map(({ key }) => key))} has no size limit, and its usage is unknown (\`pct resize\` sets a limit)`;
-    const free = storage.total - storage.used - (reserved.get(diskKey(cluster, storage)) ?? 0);
-    const most = copies * (sized + data) + (here.length > 0 ? freeSpaceReserve(storage) : 0);
+    const free = account.free - claimsOn(reserved, cluster, storage).size;
+    const most = copies * (sized + data) + (here.length > 0 ? floorFor(account, 'restore') : 0);
     if (free < most)
       return `${name} has ${formatSize(Math.max(free, 0))} free, but ${copies === 1 ? "the copy's disks" : `the disks of ${copies} successive copies`} may need ${formatSize(most)}`;
   }

@@ -1,13 +1,9 @@
 /** The owner's backup jobs that nightly backups replace, and the jobs that take over when those end. Pure. */
 
-import {
-  ARCHIVE_SHARE,
-  freeingAdvice,
-  lastArchiveBytes,
-  spareArchives,
-} from '../../../decide/backups/archive-space.ts';
+import { freeingAdvice, spareArchives } from '../../../decide/backups/archive-space.ts';
 import { jobCommand } from '../../../decide/backups/job-coverage.ts';
-import { freeBytes, reserveOf, sharesSpace } from '../../../decide/backups/keepers.ts';
+import { accountOf, spareFor, sharesSpace } from '../../../decide/space/account.ts';
+import { lastArchiveBytes, nextArchiveBytes } from '../../../decide/space/archive-size.ts';
 import type { GuestView } from '../../../model/cluster/guest-view.ts';
 import type {
   BackupJob,
@@ -137,7 +133,9 @@ export function stepsBeforeRun(
   return [...groupBy(covered, ({ node }) => node)].flatMap(([node, guests]) => {
     const onNode = stock.storages.filter((each) => each.node === node && each.active);
     const disk = onNode.find(({ storage }) => storage === job.storage);
-    if (disk?.total == null) return `check the free space of ${job.storage ?? 'its directory'} on ${node}`;
+    const account = accountOf(disk);
+    if (disk === undefined || account === null)
+      return `check the free space of ${job.storage ?? 'its directory'} on ${node}`;
     const here = stock.archives.filter(
       (each) =>
         each.node === node &&
@@ -152,11 +150,11 @@ export function stepsBeforeRun(
       const old = here.filter(
         (each) => each.vmid === vmid && each.storage === job.storage && !each.protected,
       );
-      added += lastArchiveBytes(stock.archives, vmid) ?? (diskUsed ?? 0) * ARCHIVE_SHARE;
+      added += nextArchiveBytes(lastArchiveBytes(stock.archives, vmid), diskUsed).likely;
       peak = Math.max(peak, added + (job.mode === 'suspend' ? (diskUsed ?? 0) : 0));
       if (old.length >= retained) added -= Math.min(...old.map(({ size }) => size));
     }
-    const missing = peak + reserveOf(disk.total) - freeBytes(disk);
+    const missing = peak - spareFor(account, 'copy');
     return missing > 0 ? textOf(freeingAdvice(node, missing, spareArchives(here))) : [];
   });
 }

@@ -1,6 +1,7 @@
 /** Plans the storages in which the nodes of a cluster keep each other's backups. Pure. */
 
-import { freeBytes, type NodeStorage } from '../../../decide/backups/keepers.ts';
+import type { NodeStorage } from '../../../decide/backups/keepers.ts';
+import { freeBytes } from '../../../decide/space/account.ts';
 import type { StorageDefinition, StorageView } from '../../../model/cluster/storage.ts';
 import { DEFAULT_COPY } from '../../../model/inventory/inventory.ts';
 

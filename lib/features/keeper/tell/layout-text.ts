@@ -1,8 +1,8 @@
 /** Describes the plan of `init` for `backup.copy`, in lines for a terminal. Pure. */
 
-import { STOP_MARGIN } from '../../../decide/backups/archive-space.ts';
 import { VOLUME, VOLUME_FACTOR, type Budget, type BudgetGuest } from '../../../decide/backups/budget.ts';
-import { reserveOf, type NodeStorage } from '../../../decide/backups/keepers.ts';
+import type { NodeStorage } from '../../../decide/backups/keepers.ts';
+import { accountOf, floorFor, STOP_MARGIN } from '../../../decide/space/account.ts';
 import { DEFAULT_COPY } from '../../../model/inventory/inventory.ts';
 import { listed, shellWord } from '../../../util/text.ts';
 import { formatSize } from '../../../util/units.ts';
@@ -30,7 +30,8 @@ export function largeGuestsText({ keepers }: Budget, guests: readonly BudgetGues
 
 /** The GiB of a file system for archives that need that many bytes. */
 export function volumeGiB(need: number): number {
-  return Math.ceil(Math.max(need * VOLUME_FACTOR, need + reserveOf(0) + 2 * STOP_MARGIN) / GIB);
+  const floor = floorFor(accountOf({ total: 0, used: 0 }), 'backup');
+  return Math.ceil(Math.max(need * VOLUME_FACTOR, need + floor + STOP_MARGIN) / GIB);
 }
 
 /**

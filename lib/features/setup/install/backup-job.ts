@@ -6,6 +6,7 @@ import { bytesPerRun, type SizedGuest } from '../../../decide/backups/backup-siz
 import { extendJob } from '../../../decide/backups/job-coverage.ts';
 import { parseBackupNotes } from '../../../decide/backups/notes.ts';
 import { longestScheduleGap } from '../../../decide/backups/schedule.ts';
+import { freeSpaces } from '../../../decide/space/account.ts';
 import type {
   BackupJob,
   BackupView,
@@ -97,9 +98,7 @@ export function hasNoEnabledJob(jobs: readonly BackupJob[]): boolean {
 
 export function planBackupJob(facts: BackupJobFacts): BackupJobPlan {
   const { storage, storages } = facts;
-  const spaces = storages.flatMap(({ storage: id, total, used }) =>
-    id === storage.storage && total !== null && used !== null ? [total - used] : [],
-  );
+  const spaces = freeSpaces(storages.filter((each) => each.storage === storage.storage));
   const free = spaces.length === 0 ? null : Math.min(...spaces);
   const fits = ({ total }: PlannedBackupJob): boolean =>
     free === null || total <= free * MAX_FREE_SPACE_SHARE;

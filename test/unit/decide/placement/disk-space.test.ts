@@ -2,12 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  requiredDiskBytes,
-  freeSpaceReserve,
-  abortThreshold,
-  type RestoreContent,
-} from '../../../../lib/decide/placement/disk-space.ts';
+import { requiredDiskBytes, type RestoreContent } from '../../../../lib/decide/placement/disk-space.ts';
+import { accountOf, floorFor } from '../../../../lib/decide/space/account.ts';
 import type { StorageView } from '../../../../lib/model/cluster/storage.ts';
 import { configFacts, configFromText } from '../../../../lib/pve/replies/parse.ts';
 
@@ -104,8 +100,9 @@ for (const [title, { config, backup = null, used = 8, storage, mountStorage = {}
 
 test('a restore that was admitted is not stopped unless it writes more than was known', () => {
   for (const total of [GIB / 2, 20 * GIB, 4000 * GIB]) {
-    const pool = { type: 'lvmthin', total };
-    assert.ok(0 < abortThreshold(pool) && abortThreshold(pool) < freeSpaceReserve(pool));
-    assert.ok(freeSpaceReserve(pool) <= Math.min(total / 10, 3 * GIB));
+    const pool = accountOf({ type: 'lvmthin', total, used: 0 });
+    const [stop, reserve] = [floorFor(pool, 'running-restore'), floorFor(pool, 'restore')];
+    assert.ok(0 < stop && stop < reserve);
+    assert.ok(reserve <= Math.min(total / 10, 3 * GIB));
   }
 });

@@ -1,9 +1,10 @@
 /** Checks that the archives of `backup.copy` have the space to keep arriving, also during an outage. Pure. */
 
-import { spareArchives, STOP_MARGIN } from '../../../../decide/backups/archive-space.ts';
+import { spareArchives } from '../../../../decide/backups/archive-space.ts';
 import { bestBudget, budget, shortageText } from '../../../../decide/backups/budget.ts';
 import { isCreatedByInit } from '../../../../decide/backups/job-coverage.ts';
 import { nodeStoragesOf } from '../../../../decide/backups/keepers.ts';
+import { STOP_MARGIN } from '../../../../decide/space/account.ts';
 import { freeStep } from '../../../../model/steps/steps.ts';
 import { sum } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';

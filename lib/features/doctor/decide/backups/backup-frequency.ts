@@ -5,6 +5,7 @@
 
 import { writesToBackupStorage } from '../../../../decide/backups/job-coverage.ts';
 import { longestScheduleGap, runsOfWeek } from '../../../../decide/backups/schedule.ts';
+import { freeSpaces } from '../../../../decide/space/account.ts';
 import type { BackupJob } from '../../../../model/cluster/storage.ts';
 import type { LastBackupResult } from '../../../../model/cluster/storage.ts';
 import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
@@ -99,11 +100,7 @@ function proposeSchedule(cluster: ClusterContext, job: BackupJob): SchedulePropo
   );
   if (!isOnlyJob || retentionPolicyOf(storage.retention) !== null || (before === null && !isServer))
     return null;
-  const free = Math.min(
-    ...(view?.storages ?? []).flatMap(({ storage: id, total, used }) =>
-      id === job.storage && total !== null && used !== null ? [total - used] : [],
-    ),
-  );
+  const free = Math.min(...freeSpaces((view?.storages ?? []).filter((each) => each.storage === job.storage)));
   const perNode = [...groupBy(saved, ({ node }) => node).values()];
   const busyMs = Math.max(...perNode.map((those) => those.reduce((sum, { ms }) => sum + ms, 0)));
   // If a guest's last backup went to a backup server, its size is not known here.

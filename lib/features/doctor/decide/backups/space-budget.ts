@@ -1,18 +1,14 @@
 /** Turns what is known about a cluster into the input of the budget, for `doctor` and `init`. Pure. */
 
-import {
-  ARCHIVE_SHARE,
-  floorOf,
-  lastArchiveBytes,
-  poolFloorOf,
-} from '../../../../decide/backups/archive-space.ts';
 import { type BudgetGuest, type BudgetNode, VOLUME } from '../../../../decide/backups/budget.ts';
 import { jobsCovering } from '../../../../decide/backups/job-coverage.ts';
-import { freeBytes, sharesSpace, type NodeStorage } from '../../../../decide/backups/keepers.ts';
+import type { NodeStorage } from '../../../../decide/backups/keepers.ts';
 import { isCopiedOrOwn } from '../../../../decide/backups/notes.ts';
 import { backupMode } from '../../../../decide/backups/vzdump-mode.ts';
 import { guestForTarget, mayHaveVmid } from '../../../../decide/copies/clusters-and-vmids.ts';
-import { freeSpaceReserve, isOnZfs } from '../../../../decide/placement/disk-space.ts';
+import { isOnZfs } from '../../../../decide/placement/disk-space.ts';
+import { type Purpose, accountOf, spareFor, sharesSpace } from '../../../../decide/space/account.ts';
+import { lastArchiveBytes, nextArchiveBytes } from '../../../../decide/space/archive-size.ts';
 import type { Mount } from '../../../../model/cluster/guest-config.ts';
 import type { GuestView } from '../../../../model/cluster/observation.ts';
 import type { BackupJob, BackupView, StorageView } from '../../../../model/cluster/storage.ts';
@@ -26,8 +22,6 @@ import type { ArchiveFacts } from '../facts.ts';
 import { storageFailsWithNode } from './placement.ts';
 import { jobRetention, maxRetainedCount } from './retention.ts';
 
-/** The share of a pool that stays free for the growth of its guests, also after a failover. */
-const POOL_RESERVE = 0.05;
 /** A job adds this many archives of a guest during an outage, or if it never prunes. */
 const OUTAGE_NIGHTS = 3;
 
@@ -109,7 +103,6 @@ export function budgetInput(
     const { node, disk } = site;
     const { memTotal, memUsed } = cluster.view?.nodes.find(({ name }) => name === node) ?? {};
     const pool = pools.get(node);
-    const floor = floorOf({ total: disk.total ?? 0, used: disk.used ?? 0 }, 'backup');
     const isOfJobs = ({ node: at, storage }: StorageView): boolean => at === node && storage === space.from;
     const hasJobs = sharesSpace(disk, space.storages.find(isOfJobs));
     const sizeOf = (vmid: number): number | undefined =>
@@ -118,12 +111,9 @@ export function budgetInput(
     return {
       name: node,
       free:
-        Math.min(freeBytes(disk) - floor, disk.storage === space.from ? Infinity : spareInPool(pool, space)) -
+        Math.min(spareOn(disk, 'backup'), disk.storage === space.from ? Infinity : spareInPool(pool, space)) -
         (hasJobs ? pendingJobBytes(node, cluster, space, sizeOf) : 0),
-      pool:
-        pool === undefined
-          ? 0
-          : freeBytes(pool) - Math.max(freeSpaceReserve(pool), (pool.total ?? 0) * POOL_RESERVE),
+      pool: spareOn(pool, 'planned-restore'),
       isOneDisk: sharesSpace(disk, pool),
       hasJobs,
       memoryFree: (memTotal ?? 0) - (memUsed ?? 0),
@@ -135,12 +125,18 @@ export function budgetInput(
 /** What the archives may take of the pool, if they have their volume in it. */
 function spareInPool(pool: StorageView | undefined, { measured }: SpaceFacts): number {
   if (pool?.type !== 'lvmthin' || measured.get(pool.node)?.volumes.has(VOLUME) !== true) return Infinity;
-  return freeBytes(pool) - poolFloorOf({ total: pool.total ?? 0, used: pool.used ?? 0 }, 'backup');
+  return spareOn(pool, 'backup');
+}
+
+/** The budget promises nothing on a storage of unknown size. */
+function spareOn(storage: StorageView | undefined, purpose: Purpose): number {
+  const account = accountOf(storage);
+  return account === null ? 0 : spareFor(account, purpose);
 }
 
 /** The last archive says nothing about a guest whose backup has since been stopped at a larger size. */
 function archiveBytes(last: number | undefined, refused: number, data: number): number {
-  return last !== undefined && last >= refused ? last : Math.max(refused, data * ARCHIVE_SHARE);
+  return Math.max(refused, nextArchiveBytes((last ?? 0) < refused ? undefined : last, data).likely);
 }
 
 function archivesOf({ measured }: SpaceFacts): BackupView[] {
@@ -234,7 +230,7 @@ function pendingJobBytes(
     .filter((guest) => guest.node === node)
     .flatMap(({ vmid, diskUsed }) =>
       jobsCovering({ vmid, node }, jobsOnNode(node, space)).map((job) => {
-        const size = sizeOf(vmid) ?? lastArchiveBytes(archives, vmid) ?? (diskUsed ?? 0) * ARCHIVE_SHARE;
+        const size = sizeOf(vmid) ?? nextArchiveBytes(lastArchiveBytes(archives, vmid), diskUsed).likely;
         const { length } = archives.filter((old) => old.vmid === vmid && old.storage === job.storage);
         const retained = retainedBy(job, cluster);
         return { size, more: retained === null ? OUTAGE_NIGHTS : Math.max(retained - length, 0) };

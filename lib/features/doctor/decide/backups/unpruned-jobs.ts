@@ -2,8 +2,8 @@
 
 import { SYSTEM_STORAGE } from '../../../../decide/backups/archive-space.ts';
 import { jobCommand } from '../../../../decide/backups/job-coverage.ts';
-import { sharesSpace } from '../../../../decide/backups/keepers.ts';
 import { unprunedAdvice } from '../../../../decide/leftovers/unpruned-backups.ts';
+import { sharesSpace } from '../../../../decide/space/account.ts';
 import type { StorageView } from '../../../../model/cluster/storage.ts';
 import { finding, type DoctorContext } from '../context.ts';
 import type { DoctorFinding } from '../facts.ts';

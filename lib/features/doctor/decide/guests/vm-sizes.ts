@@ -3,7 +3,8 @@
  * may compress their data less than the archive does. Pure.
  */
 
-import { freeSpaceReserve, isCompressing } from '../../../../decide/placement/disk-space.ts';
+import { isCompressing } from '../../../../decide/placement/disk-space.ts';
+import { accountOf, spareFor } from '../../../../decide/space/account.ts';
 import { diskUsedBy } from '../../../../model/cluster/guest-lookup.ts';
 import { isPbsSnapshot } from '../../../../model/cluster/volid.ts';
 import { groupBy, sum } from '../../../../util/lists.ts';
@@ -28,7 +29,8 @@ export function unverifiedVmSizes(
       if (need === undefined) return [];
       const data = measured ?? (isOnServer || isCompressing(pool) ? Infinity : 0);
       const unknown = Math.max(Math.min(takes?.disks[pool.storage] ?? 0, data) - need.bytes, 0);
-      const free = (pool.total ?? Infinity) - freeSpaceReserve(pool) - need.usedBefore - need.bytes;
+      const account = accountOf({ ...pool, used: need.usedBefore });
+      const free = account === null ? Infinity : spareFor(account, 'restore') - need.bytes;
       return {
         cluster,
         node,
