@@ -26,8 +26,6 @@ const FLOORS = {
   restore: guestReserve,
   /** A restore that runs is stopped here. Its page cache is still written afterwards. */
   'running-restore': (account) => (guestReserve(account) * 2) / 3,
-  /** The budget leaves a share of a pool for the growth of its guests. */
-  'planned-restore': (account) => Math.max(guestReserve(account), account.total * 0.05),
   /** The size of an archive that is copied is known, so it needs no margin. */
   copy: archiveReserve,
   backup: (account) => archiveReserve(account) + STOP_MARGIN,

@@ -6,7 +6,7 @@ import type { NodeStorage } from '../../../../decide/backups/keepers.ts';
 import { isCopiedOrOwn } from '../../../../decide/backups/notes.ts';
 import { backupMode } from '../../../../decide/backups/vzdump-mode.ts';
 import { guestForTarget, mayHaveVmid } from '../../../../decide/copies/clusters-and-vmids.ts';
-import { isOnZfs } from '../../../../decide/placement/disk-space.ts';
+import { isOnZfs, requiredDiskBytes } from '../../../../decide/placement/disk-space.ts';
 import { type Purpose, accountOf, spareFor, sharesSpace } from '../../../../decide/space/account.ts';
 import { lastArchiveBytes, nextArchiveBytes } from '../../../../decide/space/archive-size.ts';
 import type { Mount } from '../../../../model/cluster/guest-config.ts';
@@ -69,7 +69,6 @@ export function budgetInput(
   space: SpaceFacts,
 ): { readonly nodes: BudgetNode[]; readonly guests: BudgetGuest[] } {
   const pools = new Map(space.sites.map(({ node }) => [node, poolOf(exposed, node, space)]));
-  const isThick = [...pools.values()].some((pool) => pool?.type === 'lvm');
   // A guest without space gets the retention of the others once it has some.
   const usualKeep =
     Math.max(0, ...exposed.map(({ guest }) => guest.backup.copy?.keep ?? 0)) || DEFAULT_COPY.keep;
@@ -84,14 +83,29 @@ export function budgetInput(
     const stored = space.sites.map((site) => [site.node, storedBytes(each, site, space)] as const);
     const last = lastArchiveBytes(archivesOf(space), at.vmid);
     const retained = jobsCovering(at, jobsOnNode(at.node, space)).map((job) => retainedBy(job, cluster));
+    const targets = targetsOf(each, space);
+    const content = {
+      rootUsed: listed?.diskUsed || identity?.diskUsed || null,
+      backup: archivesOf(space).find(({ vmid, size }) => vmid === at.vmid && size === last) ?? null,
+    };
+    const restoreOn = (pool: StorageView | undefined): number =>
+      pool === undefined
+        ? 0
+        : requiredDiskBytes(
+            pool,
+            { restoreStorage: pool.storage, mountStorage: {} },
+            each.detail?.config ?? null,
+            content,
+          );
     return {
       name: guest.name,
       node: at.node,
-      targets: targetsOf(each, space),
+      targets,
       keep: guest.backup.copy?.keep || usualKeep,
       archive: archiveBytes(last, unsaved?.bytes ?? 0, data),
       temporary: isSuspended(each, volumes, space) ? data : 0,
-      restore: isThick ? sum(volumes.map(({ bytes }) => bytes ?? 0)) : data,
+      // The placement asks only for what is known to be needed, but all of the data will be written.
+      restore: Math.max(data, ...targets.map((node) => restoreOn(pools.get(node)))),
       memory: listed?.memUsed || (listed?.memMax ?? 0),
       ofJob: sum(retained.map((count) => Math.min(count ?? Infinity, OUTAGE_NIGHTS))),
       stored: Object.fromEntries(stored),
@@ -113,7 +127,7 @@ export function budgetInput(
       free:
         Math.min(spareOn(disk, 'backup'), disk.storage === space.from ? Infinity : spareInPool(pool, space)) -
         (hasJobs ? pendingJobBytes(node, cluster, space, sizeOf) : 0),
-      pool: spareOn(pool, 'planned-restore'),
+      pool: spareOn(pool, 'restore'),
       isOneDisk: sharesSpace(disk, pool),
       hasJobs,
       memoryFree: (memTotal ?? 0) - (memUsed ?? 0),
