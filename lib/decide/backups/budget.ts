@@ -20,6 +20,8 @@ export interface BudgetNode {
   readonly pool: number;
   /** Both come from the same disk, as on ZFS. */
   readonly isOneDisk: boolean;
+  /** Its archives have a thin volume in that pool. */
+  readonly hasVolume?: boolean;
   /** Backup jobs write to that file system too. */
   readonly hasJobs: boolean;
   readonly memoryFree: number;
@@ -145,10 +147,13 @@ function loadOf(node: BudgetNode, all: readonly BudgetGuest[], keepers: Readonly
     largest(own, ({ archive, temporary }) => 2 * archive + temporary);
   const need = retained(kept) + Math.max(alone, wayBack);
   const restores = inWorstOutage(({ restore }) => restore);
-  const available = free + sum(planned.map(({ stored }) => stored[name] ?? 0)) - (isOneDisk ? restores : 0);
+  const stored = sum(planned.map((guest) => guest.stored[name] ?? 0));
+  const available = free + stored - (isOneDisk ? restores : 0);
+  // The backups of an outage give way to its restores, but the retained archives are there already.
+  const inPool = restores > 0 && node.hasVolume === true ? Math.max(retained(kept) - stored, 0) : 0;
   const shortages: Shortage[] = [
     { node: name, purpose: 'archives', bytes: need - available },
-    { node: name, purpose: 'restore', bytes: isOneDisk ? 0 : restores - Math.max(pool, 0) },
+    { node: name, purpose: 'restore', bytes: isOneDisk ? 0 : restores + inPool - Math.max(pool, 0) },
   ];
   const fitsOnVolume = mayGetVolume && need * VOLUME_FACTOR + restores <= pool;
   return {

@@ -41,6 +41,10 @@ export interface SpaceFacts {
 }
 
 export type PlacedGuest = GuestContext & { readonly at: Copy };
+type SizedGuest = Pick<PlacedGuest, 'guest' | 'at' | 'detail'>;
+type ClusterFacts = Pick<ClusterContext, 'view'> & {
+  readonly facts: Pick<ClusterContext['facts'], 'storages'>;
+};
 
 /** The protected guests that are in their own cluster. */
 export function placedGuests({ containers, name }: ClusterContext): PlacedGuest[] {
@@ -63,9 +67,9 @@ export function isExposedOn(
 
 /** The input for these guests. One that has no target among the sites is left out. */
 export function budgetInput(
-  context: DoctorContext,
-  cluster: ClusterContext,
-  exposed: readonly PlacedGuest[],
+  context: { readonly facts: Pick<DoctorContext['facts'], 'state'> },
+  cluster: ClusterFacts,
+  exposed: readonly SizedGuest[],
   space: SpaceFacts,
 ): { readonly nodes: BudgetNode[]; readonly guests: BudgetGuest[] } {
   const pools = new Map(space.sites.map(({ node }) => [node, poolOf(exposed, node, space)]));
@@ -117,6 +121,10 @@ export function budgetInput(
     const { node, disk } = site;
     const { memTotal, memUsed } = cluster.view?.nodes.find(({ name }) => name === node) ?? {};
     const pool = pools.get(node);
+    const hasVolume =
+      disk.storage !== space.from &&
+      pool?.type === 'lvmthin' &&
+      space.measured.get(node)?.volumes.has(VOLUME) === true;
     const isOfJobs = ({ node: at, storage }: StorageView): boolean => at === node && storage === space.from;
     const hasJobs = sharesSpace(disk, space.storages.find(isOfJobs));
     const sizeOf = (vmid: number): number | undefined =>
@@ -125,21 +133,16 @@ export function budgetInput(
     return {
       name: node,
       free:
-        Math.min(spareOn(disk, 'backup'), disk.storage === space.from ? Infinity : spareInPool(pool, space)) -
+        Math.min(spareOn(disk, 'backup'), hasVolume ? spareOn(pool, 'backup') : Infinity) -
         (hasJobs ? pendingJobBytes(node, cluster, space, sizeOf) : 0),
       pool: spareOn(pool, 'restore'),
       isOneDisk: sharesSpace(disk, pool),
+      hasVolume,
       hasJobs,
       memoryFree: (memTotal ?? 0) - (memUsed ?? 0),
     };
   });
   return { nodes, guests: guests.filter(({ targets }) => targets.length > 0) };
-}
-
-/** What the archives may take of the pool, if they have their volume in it. */
-function spareInPool(pool: StorageView | undefined, { measured }: SpaceFacts): number {
-  if (pool?.type !== 'lvmthin' || measured.get(pool.node)?.volumes.has(VOLUME) !== true) return Infinity;
-  return spareOn(pool, 'backup');
 }
 
 /** The budget promises nothing on a storage of unknown size. */
@@ -159,7 +162,7 @@ function archivesOf({ measured }: SpaceFacts): BackupView[] {
 
 /** The storage to which most of these guests would be restored on that node. */
 function poolOf(
-  guests: readonly PlacedGuest[],
+  guests: readonly SizedGuest[],
   node: string,
   { storages }: SpaceFacts,
 ): StorageView | undefined {
@@ -173,7 +176,7 @@ function poolOf(
 }
 
 /** As for `keeperOf`, any other node will do if the guest is on the only one that `nodes` lists. */
-function targetsOf({ guest, at }: PlacedGuest, { sites }: SpaceFacts): string[] {
+function targetsOf({ guest, at }: SizedGuest, { sites }: SpaceFacts): string[] {
   const others = sites.flatMap(({ node }) => (node === at.node ? [] : node));
   const listed = guest.nodes.flatMap(({ cluster, node }) =>
     cluster === guest.cluster && others.includes(node) ? node : [],
@@ -197,7 +200,7 @@ function dataOf(
 }
 
 function isSuspended(
-  { guest, at }: PlacedGuest,
+  { guest, at }: SizedGuest,
   volumes: readonly Mount[],
   { storages }: SpaceFacts,
 ): boolean {
@@ -212,7 +215,7 @@ function isSuspended(
 }
 
 /** The guest's archives that ProxWarden replaces on that node. */
-function storedBytes({ guest }: PlacedGuest, { node, storage }: Site, { measured }: SpaceFacts): number {
+function storedBytes({ guest }: SizedGuest, { node, storage }: Site, { measured }: SpaceFacts): number {
   const ours = (measured.get(node)?.archives ?? []).filter(
     (each) =>
       each.storage === storage && mayHaveVmid(guest, guest.cluster, each.vmid) && isCopiedOrOwn(each.notes),
@@ -227,7 +230,7 @@ function jobsOnNode(node: string, { jobs, from, sites }: SpaceFacts): BackupJob[
 }
 
 /** Null: the job never prunes. */
-function retainedBy(job: BackupJob, { facts }: ClusterContext): number | null {
+function retainedBy(job: BackupJob, { facts }: ClusterFacts): number | null {
   const keep = jobRetention(job, facts.storages ?? []);
   return keep === null ? null : maxRetainedCount(keep);
 }
@@ -235,7 +238,7 @@ function retainedBy(job: BackupJob, { facts }: ClusterContext): number | null {
 /** What the jobs will add on that node until they reach their retention. A job writes before it prunes. */
 function pendingJobBytes(
   node: string,
-  cluster: ClusterContext,
+  cluster: ClusterFacts,
   space: SpaceFacts,
   sizeOf: (vmid: number) => number | undefined,
 ): number {
