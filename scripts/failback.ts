@@ -32,7 +32,7 @@ export const failback = defineCommand({
         type: 'string',
         requiresArg: true,
         describe:
-          'overwrite the original although its backup cannot contain everything. List the names that the refusal shows, separated by commas. Implies --original-vmid',
+          'overwrite the original although its backup cannot contain everything. List the names that the refusal shows, separated by commas. With changes:VMID, it is not backed up. Implies --original-vmid',
       })
       .option('plan', {
         type: 'string',

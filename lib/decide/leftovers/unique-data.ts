@@ -62,12 +62,17 @@ export function uniqueData(input: UniqueDataInput): UniqueData[] {
   ];
 }
 
+/** The name of what a copy has written. A failback that accepts this loss creates no archive. */
+export function changesOf({ vmid }: { readonly vmid: number }): string {
+  return `changes:${vmid}`;
+}
+
 function isUntouched({ history: { kind, usedBy } }: UniqueDataInput): boolean {
   return kind === 'unstarted' && usedBy === undefined;
 }
 
 function uniqueWrites({ copy, history: { kind, usedBy } }: UniqueDataInput): UniqueData[] {
-  const writes = (what: string): UniqueData => ({ name: `changes:${copy.vmid}`, what, isArchivable: true });
+  const writes = (what: string): UniqueData => ({ name: changesOf(copy), what, isArchivable: true });
   if (copy.config.mounts.length === 0) return [];
   if (kind === 'unrelated') return [writes('any changes that the current copy did not inherit')];
   if (kind === 'forgotten') return [writes('any changes from a period that the task log no longer covers')];

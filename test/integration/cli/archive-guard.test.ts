@@ -54,21 +54,15 @@ test('the amount for a stopped backup in suspend mode includes its temporary fil
   assert.deepEqual([home.backups(101), home.keepers('cloud')], [3, ['pve2']]);
 });
 
-test('a failback whose test copy of a VM cannot fit is refused in its plan', async (t) => {
+test('a failback needs no space for a test copy', async (t) => {
   const home = await archiveHome(t, { vms: [vm(101, 'cloud', 'pve1', 30, 10)] }, { pool: 21 });
   await home.init();
   await home.outage();
   await home.steps('revive pve1');
   await home.polls(6);
-  const calls = home.stage.labs.calls.length;
-  const refused = await home.run('failback cloud --yes');
-  assert.match(
-    refused.text,
-    /local-lvm of pve1 lacks 1[\d.]* GiB for a test restore.*--accept-loss unverified/,
-  );
-  assert.deepEqual([refused.code, home.stage.labs.calls.slice(calls)], [4, []]);
-  const { text } = await home.run('failback cloud --yes --accept-loss unverified');
-  assert.equal(home.running('cloud')?.node, 'pve1', text);
+  const { text } = await home.run('failback cloud --yes');
+  assert.deepEqual([home.running('cloud')?.node, home.running('cloud')?.vmid], ['pve1', 101], text);
+  assert.doesNotMatch(text, /not verified/);
 });
 
 for (const [pool, summary] of [

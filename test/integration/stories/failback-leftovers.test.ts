@@ -71,6 +71,7 @@ const MID_RESTORE = cutFailback(`after ${TEST_RESTORE}: in 500ms: kill pve1`);
 for (const kind of KINDS)
   test(`a run deletes the test copy of a failback whose node lost power during its restore (${kind})`, () =>
     playHome({ ...SHELL, kind }, [
+      'always /SHELL read-archive/ answers nothing',
       ...MID_RESTORE,
       'expect no vmid 999000101',
       'expect 0 mails of /still uses space/',

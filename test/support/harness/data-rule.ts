@@ -28,6 +28,12 @@ export class DataRule {
       this.#takeovers.push({ at, line });
   }
 
+  /** Whether an operator's failback has named the loss of that vmid's changes. */
+  hasGivenUp(vmid: string): boolean {
+    const named = new RegExp(`^failback .*--accept-loss (\\S+,)?changes:${vmid}\\b`);
+    return [...this.#commands].some((command) => named.test(command));
+  }
+
   violations(): string[] {
     return this.#labs.all
       .flatMap(({ storages }) => storages.destroyed)

@@ -1,0 +1,86 @@
+/** Invariant 15: a guest returns to its vmid in the space that it has, and loses its original only by name. */
+
+import { test } from 'node:test';
+import { AUTOMATIC, KINDS, playHome, type Home } from '../../support/harness/one-guest.ts';
+
+const OUTAGE = ['cron', 'kill pve1', 'cron 4', 'plug pve1 on', 'revive pve1', 'wait 2m', 'cron 2'];
+const FAILBACK = 'run failback web --original-vmid --yes';
+const AT_HOME = [
+  'expect exit 0',
+  'expect vmid 101 on pve1',
+  'expect running web on pve1',
+  'expect no data destroyed',
+];
+const UNTOUCHED = ['expect 0 calls of /force=1|status.shutdown/', 'expect running web on pve2'];
+const TOKEN: Home = { ...AUTOMATIC, world: { drills: true } };
+const SHELL: Home = { ...TOKEN, more: `${AUTOMATIC.more}\nshell: { ssh: { user: root } }` };
+const READ = '/SHELL read-archive/';
+const WITHOUT_ARCHIVE = 'expect said /`proxwarden failback web --accept-loss changes:101`/';
+
+for (const kind of KINDS)
+  test(`a root shell verifies the archive by reading it, and a damaged one keeps the original (${kind})`, () =>
+    playHome({ ...SHELL, kind }, [
+      ...OUTAGE,
+      'pve1 reads archives wrongly',
+      FAILBACK,
+      'expect exit 4',
+      'expect said /is not verified .pve1 cannot read it to its end/',
+      'expect 0 protected backups',
+      ...UNTOUCHED,
+      'pve1 reads archives rightly',
+      FAILBACK,
+      'expect said /read on pve1 without errors/',
+      ...AT_HOME,
+      'expect 0 calls of /vmid=999000101/',
+    ]));
+
+test('a test restore verifies the archive if the root shell is unreachable', () =>
+  playHome(SHELL, [
+    ...OUTAGE,
+    `always ${READ} answers nothing`,
+    FAILBACK,
+    ...AT_HOME,
+    'expect 1 calls of /vmid=999000101/',
+  ]));
+
+test('a read that stalls keeps the original, and its archive for the next attempt', () =>
+  playHome(SHELL, [
+    ...OUTAGE,
+    `after ${READ}: mount of nas hangs on pve1`,
+    FAILBACK,
+    'expect said /its read has made no progress for 5 min/',
+    ...UNTOUCHED,
+    'mounts of pve1 respond',
+    'wait 2m',
+    `2 times ${READ} answers lost`,
+    FAILBACK,
+    ...AT_HOME,
+    'expect 1 calls of /vzdump vmid=101 .*protected=1/',
+    'expect 0 calls of /vmid=999000101/',
+  ]));
+
+test('an original whose backup fails is overwritten only after a command that names the loss', () =>
+  playHome(SHELL, [
+    ...OUTAGE,
+    'always /POST .*vzdump vmid=101 .*protected=1/ answers 500 Input/output error',
+    FAILBACK,
+    WITHOUT_ARCHIVE,
+    ...UNTOUCHED,
+    'no faults',
+    'run failback web --accept-loss changes:101',
+    'expect said /overwriting CT 101 on pve1 without an archive/',
+    ...AT_HOME,
+    'expect 0 protected backups',
+  ]));
+
+test('giving up the changes gives up nothing else', () =>
+  playHome(TOKEN, [
+    'snapshot old of 101, 3h ago',
+    ...OUTAGE,
+    'run failback web --accept-loss changes:101',
+    'expect exit 4',
+    'expect said /`proxwarden failback web --accept-loss changes:101,snapshot:old`/',
+    ...UNTOUCHED,
+    'run failback web --accept-loss changes:101,snapshot:old',
+    ...AT_HOME,
+  ]));
