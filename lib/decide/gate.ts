@@ -84,6 +84,11 @@ export function tooOldBackup({ gates }: Pick<Decision, 'gates'>): FailoverReques
   return gates.map((gate) => gateCause(gate, 'unaccepted-backup')).find((cause) => cause?.isTooOld)?.backup;
 }
 
+/** The distinct warnings about nodes on which no autostart block can be set. */
+export function bootWarnings(gates: readonly Gate[]): string[] {
+  return [...new Set(gates.flatMap((gate) => gateCause(gate, 'unblockable')?.warning ?? []))];
+}
+
 /** Whether a failover waits only because running operations have all restore slots. */
 export function isQueued({ kind, gates }: Decision): boolean {
   return kind === 'wait' && gates.some(({ gate, ok }) => gate === 'turn' && !ok);

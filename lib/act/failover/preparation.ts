@@ -11,12 +11,13 @@ import { fenceNode } from '../fence/fence.ts';
 import { claimSteps } from '../mutual/claim.ts';
 import type { ActContext } from '../operation/context.ts';
 import { runHooks } from '../operation/hooks.ts';
+import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import { repeating } from '../operation/repeat-reads.ts';
 import { quorateApi, type OperationContext, type Step } from '../operation/steps.ts';
 import { takeOverGuard } from '../original/ha-guard.ts';
 import { checkConfigMovable, moveConfig } from '../original/move-config.ts';
 import { proveOtherCopiesOff } from '../original/prove-off.ts';
-import { guardOriginal, guardSuperseded, retireOnline } from '../original/retire.ts';
+import { blockMovedConfig, guardOriginal, guardSuperseded, retireOnline } from '../original/retire.ts';
 import { keepStoppedSteps } from '../original/returned.ts';
 import { backUpSource, assertStillStopped, stopToMove } from '../original/source.ts';
 import { lowerVotes } from '../two-nodes/lower-votes.ts';
@@ -113,6 +114,12 @@ async function retire(context: OperationContext, action: FailoverAction): Promis
   const { from } = action;
   if (action.retire === 'nothing-to-do')
     return { note: `${guestLabel(from)} has no config in this cluster`, result: 'skipped' };
+  if (action.retire === 'onboot-off' && !action.sourceAlive)
+    return blockMovedConfig(
+      context,
+      await observeGuestFresh(context, context.guest, { backups: false, services: false }),
+      from,
+    );
   if (action.retire === 'risk-accepted')
     return `${guestLabel(from)} may start when ${from.node} is back online; the inventory accepts this risk`;
   if (action.retire === 'onboot-known-off')

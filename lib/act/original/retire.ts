@@ -8,6 +8,8 @@ import { isGuardInPlace } from '../../decide/copies/ha-guard.ts';
 import { decideRetirement } from '../../decide/proof/autostart-block.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import { strandedCopy } from '../../model/cluster/stranded.ts';
 import { composeDescription, isRetired, parseLineage, RETIRED_TAG } from '../../model/copies/lineage.ts';
 import type { Copy } from '../../model/decision.ts';
 import { notedAs, warning, type StepNote } from '../../model/step-note.ts';
@@ -94,6 +96,21 @@ export async function guardOriginal(
   }
 }
 
+/** Sets onboot=0 in a stranded copy's config, on the node to which it was moved. The start checks the result. Idempotent. */
+export async function blockMovedConfig(
+  context: OperationContext,
+  observation: Observation,
+  copy: Copy,
+): Promise<StepNote> {
+  const node = strandedCopy(observation, copy)?.movedTo?.node;
+  if (node === undefined)
+    return { note: `the config of ${guestLabel(copy)} has changed again`, result: 'skipped' };
+  const api = await quorateApi(context, copy.cluster);
+  assertSameGuest(context, await api.guestDetail(node, copy.vmid, { signal: context.signal }));
+  await setConfig(context, api, { ...copy, node }, { onboot: false });
+  return `${guestLabel(copy)} on ${node} has onboot=0`;
+}
+
 /**
  * Blocks the autostart of superseded copies on unresponsive nodes, where their onboot=0 cannot be read and so does not
  * count. Throws FailedError if one cannot be blocked. These blocks survive a rollback: `reconcile` removes them when
@@ -120,7 +137,9 @@ export async function guardSuperseded(
     if (retire === 'ha-guard') {
       const api = await quorateApi(context, old.cluster);
       message.push(await guardOriginal(context, api, old));
-    } else if (!settled) throw new BlockedError(gate.evidence, { hint: gate.flip ?? undefined });
+    } else if (retire === 'onboot-off' && !settled)
+      message.push(await blockMovedConfig(context, observation, old));
+    else if (!settled) throw new BlockedError(gate.evidence, { hint: gate.flip ?? undefined });
   }
   const [first] = message;
   if (first === undefined) return { note: 'no old copy needs an autostart block', result: 'skipped' };

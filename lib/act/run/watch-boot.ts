@@ -13,6 +13,7 @@ import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import { ONBOOT_DELAY_SECONDS } from '../../model/cluster/onboot-delay.ts';
+import { strandedAt } from '../../model/cluster/stranded.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest, Target } from '../../model/inventory/inventory.ts';
 import { proxwarden } from '../../model/steps/actions.ts';
@@ -212,6 +213,7 @@ async function readExposedCopies(
       const detail = detailOfCopy(observation, copy);
       if (copy.cluster !== place.cluster || (detail?.onboot === false && detail.status === 'stopped'))
         return [];
+      if (strandedAt(view, copy) !== undefined) return [];
       const finding = olderCopyFinding(context, guest, copies, copy, observation);
       const isLeftLocked = view?.backupLocks?.some(({ vmid, cut }) => vmid === copy.vmid && cut) === true;
       return [{ copy, finding, isStuck: isLeftLocked && finding?.act == null }];

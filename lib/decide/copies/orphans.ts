@@ -6,6 +6,7 @@
 import { guestLabel, type GuestRef, type GuestKind } from '../../model/cluster/guest-kind.ts';
 import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import { strandedAt } from '../../model/cluster/stranded.ts';
 import type { Cluster, ProtectedGuest, OrphanPolicy } from '../../model/inventory/inventory.ts';
 import { guestStep, onNode, shellStep, toRun } from '../../model/steps/steps.ts';
 import { advice, type Advice, type Step } from '../../util/advice.ts';
@@ -24,7 +25,11 @@ export function findOrphans(view: ClusterView): Orphan[] {
   return view.nodes.flatMap(({ name: node, netstat }) =>
     (netstat ?? [])
       // A VM that is being migrated has interfaces on both nodes.
-      .filter((vmid) => !guestsAt(view, vmid).some((guest) => guest.node === node || guest.type === 'qemu'))
+      .filter(
+        (vmid) =>
+          strandedAt(view, { node, vmid }) !== undefined ||
+          !guestsAt(view, vmid).some((guest) => guest.node === node || guest.type === 'qemu'),
+      )
       .map((vmid) => ({ node, vmid })),
   );
 }
@@ -69,7 +74,7 @@ export function orphanStopProblem({ guest, orphan, view, copies, way }: OrphanSt
   if (way === 'stop' && orphan.type === 'qemu') return 'lxc-stop cannot stop a VM';
   if (problems.length > 0) return problems.join('; ');
   if (pending.length > 0) return 'a copy is being created';
-  if (current === null || current.epoch === 0)
+  if (current === null || current.epoch === 0 || strandedAt(view, current) !== undefined)
     return `no copy of ${guest.name} has replaced the orphan, which may have the only current data`;
   const holder = view.guests.find((g) => g.vmid === vmid);
   const ours = [current, ...copies.superseded].some(

@@ -11,6 +11,7 @@ import {
   outdatedCopy,
   type OutdatedEntry,
 } from '../../model/cluster/outdated-view.ts';
+import { strandedAt } from '../../model/cluster/stranded.ts';
 import { STANDBY_TAG, standbyVmids } from '../../model/copies/standby.ts';
 import type { Gate, Copy } from '../../model/decision.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
@@ -46,7 +47,7 @@ export function findOutdatedEntries(
     inventory,
     observation,
     state,
-  }: { inventory: Pick<Inventory, 'guests'>; observation: Observation; state: State },
+  }: { inventory: Pick<Inventory, 'guests'>; observation: Pick<Observation, 'clusters'>; state: State },
 ): OutdatedEntry[] {
   if (view.via === null || !view.quorate || view.standalone) return [];
   const online = view.nodes.filter((node) => node.online).map(({ name }) => name);
@@ -55,6 +56,7 @@ export function findOutdatedEntries(
     const { current: copy } = record;
     // An equal or higher epoch in a cluster always overrides the state.
     if (copy?.cluster !== view.cluster || (epochs.get(container) ?? 0) >= copy.epoch) return [];
+    if (strandedAt(view, copy) !== undefined) return [];
     const original = inventory.guests[container]?.vmid ?? copy.vmid;
     if (hasConfig(view, copy, original)) return [];
     const missed = nodesThatMissedFailover(record, state);
@@ -66,7 +68,7 @@ export function findOutdatedEntries(
 }
 
 /** The highest epoch of each guest, by the lineage lines of copies that have taken over. */
-function liveEpochs({ clusters }: Observation): Map<string, number> {
+function liveEpochs({ clusters }: Pick<Observation, 'clusters'>): Map<string, number> {
   const epochs = new Map<string, number>();
   for (const { cluster, lineages } of Object.values(clusters))
     for (const { vmid, line } of lineages)
@@ -91,6 +93,13 @@ function hasConfig(view: ClusterView, copy: Copy, original: number): boolean {
  */
 export function hasNoConfig(view: ClusterView, copy: Pick<Copy, 'node' | 'vmid'>): boolean {
   return outdatedAt(view, copy) !== undefined && listedAt(view, copy) === undefined;
+}
+
+/** Whether the copy's node is online, but cannot run it or back it up, because its config is lost or deleted. */
+export function isConfigGone(view: ClusterView | undefined, copy: Copy | null): boolean {
+  if (copy === null) return false;
+  const isDeleted = strandedAt(view, copy)?.movedTo === null;
+  return outdatedAt(view, copy)?.cause === 'lost' || (isDeleted && apiResponds(view, copy.node));
 }
 
 /** Whether a recorded copy runs without its config. Only then is an older copy that runs not the only one. */

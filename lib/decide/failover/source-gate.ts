@@ -4,10 +4,10 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOf } from '../../model/cluster/guest-lookup.ts';
 import { isNodeOnline } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
-import { outdatedAt } from '../../model/cluster/outdated-view.ts';
 import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';
 import { proxwarden } from '../../model/steps/actions.ts';
 import { advice } from '../../util/advice.ts';
+import { isConfigGone } from '../copies/outdated-view.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, pass } from '../gate.ts';
 import { neededGuestGate } from '../gates/needed-guest.ts';
@@ -26,7 +26,7 @@ export function sourceGate(
   view: ClusterView,
   current: Copy,
 ): { readonly gate: Gate; readonly alive: boolean } {
-  if (outdatedAt(view, current)?.cause === 'lost')
+  if (isConfigGone(view, current))
     return {
       alive: false,
       gate: pass(

@@ -10,6 +10,7 @@ import { advice, withNext } from '../../util/advice.ts';
 import { formatAgo, formatDuration } from '../../util/units.ts';
 import { ackAdvice, failedNodeOf, limitGate, nodeNeedingFence } from '../brakes/limits.ts';
 import { viewsOf } from '../copies/clusters-and-vmids.ts';
+import { whyUnblockable } from '../copies/stranded.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail, waitGate, pass } from '../gate.ts';
 import { knownOffline } from '../health/verdict.ts';
@@ -26,7 +27,7 @@ export function automaticGates(input: GuestCase): Gate[] {
   const unreachable = possiblyPartitionedNode(input);
   const gates = [
     guest.failover.auto
-      ? (declinedGate(input) ?? pass('auto', 'automatic failover is on'))
+      ? (declinedGate(input) ?? unblockableGate(input) ?? pass('auto', 'automatic failover is on'))
       : fail(
           'auto',
           'automatic failover is off',
@@ -99,6 +100,14 @@ function declinedGate(input: GuestCase): Gate | null {
     `an operator has declined the failover from ${current.node}`,
     advice`power on ${current.node}, or ${failOver(input, current)}`,
   );
+}
+
+/** An operator who has removed a config or a node may not want the guest back, and has to keep that node from booting. */
+function unblockableGate(input: GuestCase): Gate | null {
+  const { current } = input.copies;
+  const why = current === null ? null : whyUnblockable(viewOf(input), current);
+  if (current === null || why === null) return null;
+  return fail('auto', `${why}, so only you can start a failover`, failOver(input, current));
 }
 
 /** Without mains power, nodes go down one after another, and the target node may be next. */

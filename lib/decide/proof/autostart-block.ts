@@ -2,7 +2,9 @@
 
 import { guestLabel, isHaSidOf } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
+import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { ClusterView, Observation } from '../../model/cluster/observation.ts';
+import { strandedAt } from '../../model/cluster/stranded.ts';
 import type { FailoverAction, Gate, Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { State } from '../../model/state/state.ts';
@@ -15,7 +17,8 @@ import {
 } from '../copies/ha-guard.ts';
 import { hasNoConfig } from '../copies/outdated-view.ts';
 import { copyThatTookVmid } from '../copies/same-vmid.ts';
-import { fail, pass } from '../gate.ts';
+import { hasLeftCluster, isMovedConfigBlocked, whyUnblockable } from '../copies/stranded.ts';
+import { withCause, fail, pass } from '../gate.ts';
 import { acceptReturnRisk } from '../remedies/safeguards.ts';
 
 /** The part of the state that describes unreachable nodes. */
@@ -99,6 +102,8 @@ export function decideRetirement(
   const what = `${guestLabel(original)} on ${original.node}`;
   if (sourceAlive)
     return passingRetirement('onboot-off', `${what} will be stopped and set to onboot=0`, false);
+  const unblockable = whyUnblockable(view, original);
+  if (unblockable !== null) return retirementWithoutBlock(view, original, unblockable);
   if (hasNoConfig(view, original))
     return passingRetirement('nothing-to-do', `${what} has no config in this cluster`, true);
   const copy = copyThatTookVmid(view, original);
@@ -157,6 +162,27 @@ export function decideRetirement(
       obstacle.fix ?? acceptReturnRisk({ observation }, original, guest.name),
     ),
   };
+}
+
+/** Only an operator starts such a failover (gates/automatic.ts), and is told the risk first. */
+function retirementWithoutBlock(view: ClusterView, original: Copy, why: string): Retirement {
+  const { node } = original;
+  const entry = strandedAt(view, original);
+  const isMoved = entry?.movedTo != null;
+  const warning = apiResponds(view, node) ? null : bootWarning(view, node, isMoved);
+  const gate = pass('return', warning === null ? why : `${why}; ${warning}`);
+  return {
+    retire: isMoved ? 'onboot-off' : 'nothing-to-do',
+    gate: warning === null ? gate : withCause(gate, { kind: 'unblockable', warning }),
+    settled: !isMoved || isMovedConfigBlocked(view, entry),
+  };
+}
+
+/** A member gets the cluster's configs before it starts any guest, so a moved config stays stopped. */
+function bootWarning(view: ClusterView, node: string, isMoved: boolean): string | null {
+  return isMoved && !hasLeftCluster(view, node)
+    ? null
+    : `${node} must never boot with its old installation, because no autostart block can be set there`;
 }
 
 function passingRetirement(retire: FailoverAction['retire'], evidence: string, settled: boolean): Retirement {

@@ -205,6 +205,13 @@ export const TRUTH_TABLE: readonly Row[] = [
     raise: 'confirm',
   },
   {
+    row: 'offline, but its config has left the node',
+    level: 0,
+    when: (e) => e.isStranded === true,
+    rests: (e) => [`node ${e.node} is offline, but may still run ${guestLabel(e)} without its config`],
+    raise: 'confirm',
+  },
+  {
     row: 'offline, but its API was not asked',
     level: 0,
     when: (e) => !e.apiAsked,

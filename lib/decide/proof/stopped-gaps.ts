@@ -4,9 +4,11 @@ import { guestLabel, haSid, isHaSidOf } from '../../model/cluster/guest-kind.ts'
 import { detailOf, listedAt } from '../../model/cluster/guest-lookup.ts';
 import { isUnread } from '../../model/cluster/last-task.ts';
 import type { ClusterView, GuestDetail, NodeView } from '../../model/cluster/observation.ts';
+import { strandedAt } from '../../model/cluster/stranded.ts';
 import type { Copy } from '../../model/decision.ts';
 import { hasNoConfig } from '../copies/outdated-view.ts';
 import { copyThatTookVmid } from '../copies/same-vmid.ts';
+import { isMovedConfigBlocked } from '../copies/stranded.ts';
 import { isFresh } from './evidence.ts';
 
 type CopyPlace = Pick<Copy, 'cluster' | 'node' | 'vmid' | 'type'>;
@@ -31,12 +33,21 @@ export function gapsForStopped(
 ): EvidenceGap[] {
   const detail = detailOf(view, { node: name, vmid });
   const moved = copyThatTookVmid(view, { node: name, vmid }) !== null;
+  const stranded = strandedAt(view, { node: name, vmid });
   const missing =
     detail !== undefined
       ? gapsInDetail(detail, now)
-      : moved || hasNoConfig(view, { node: name, vmid })
+      : moved || stranded !== undefined || hasNoConfig(view, { node: name, vmid })
         ? []
         : [unconfirmed(unreadDetailText(view, { cluster: view.cluster, node: name, vmid, type }))];
+  if (stranded?.movedTo != null && !isMovedConfigBlocked(view, stranded)) {
+    const what = `${guestLabel({ vmid, type })} on ${stranded.movedTo.node}`;
+    missing.push(
+      stranded.movedTo.onboot === null
+        ? unconfirmed(`the state of ${what} is unknown`)
+        : contradicted(`${what} has onboot=1`),
+    );
+  }
   if (node?.netstat == null) missing.push(unconfirmed('the netstat of the node could not be read'));
   else if (node.netstat.includes(vmid) && detail?.savedStopped !== true)
     missing.push(contradicted(`the netstat of the node shows an interface of ${guestLabel({ vmid, type })}`));

@@ -35,7 +35,7 @@ function clusterStatus({ world, node: viewer }: Call): unknown {
     local: node.name === viewer ? 1 : 0,
     level: '',
   }));
-  if (spec.cluster === null) return entries;
+  if (spec.cluster === null || nodes.standalone) return entries;
   const cluster = {
     id: 'cluster',
     type: 'cluster',

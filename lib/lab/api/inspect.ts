@@ -84,7 +84,7 @@ function version({ world, node }: Call): unknown {
 }
 
 function configNodes({ world }: Call): unknown {
-  if (world.spec.cluster === null) return [];
+  if (world.nodes.standalone) return [];
   return world.nodes.all().map(({ name, nodeid, ip }) => ({
     name,
     node: name,

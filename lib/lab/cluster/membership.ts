@@ -14,7 +14,7 @@ const TIMES = { loss: 8_000, loss9: 6_700 } as const;
 
 /** Corosync's view of the nodes: which nodes each one sees online, and which have quorum. nodes.ts updates it. */
 export class Membership {
-  readonly standalone: boolean;
+  standalone: boolean;
   /** The time to detect the loss of a node in this release of Proxmox VE. */
   protected readonly loss: number;
   readonly votes: Votes;

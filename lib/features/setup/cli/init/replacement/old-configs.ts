@@ -11,6 +11,7 @@ import {
 } from '../../../../../decide/leftovers/lost-disks.ts';
 import { guestLabel } from '../../../../../model/cluster/guest-kind.ts';
 import { guestsAt } from '../../../../../model/cluster/guest-lookup.ts';
+import { strandedAt } from '../../../../../model/cluster/stranded.ts';
 import { storageOf } from '../../../../../model/cluster/volid.ts';
 import type { ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import { readMissingDisks } from '../../../../../observe/cluster/missing-disks.ts';
@@ -61,6 +62,7 @@ function unusedCopies({ session, view, guests }: Survey): { guest: ProtectedGues
       .filter(
         ({ cluster, node, vmid }) =>
           cluster === view.cluster &&
+          strandedAt(view, { node, vmid }) === undefined &&
           guestsAt(view, vmid).some((each) => each.node === node && each.status !== 'running'),
       )
       .map((place) => ({ guest, place }));
