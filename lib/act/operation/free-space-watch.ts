@@ -5,7 +5,7 @@
  */
 
 import { guestForTarget } from '../../decide/copies/clusters-and-vmids.ts';
-import { accountOf, floorFor, freeBytes } from '../../decide/space/account.ts';
+import { accountOf, freeBytes, stopLevel } from '../../decide/space/account.ts';
 import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { StorageStatus } from '../../model/cluster/storage.ts';
 import { taskName, type TaskRecord } from '../../model/operation.ts';
@@ -148,9 +148,10 @@ class FreeSpaceWatch {
     const free = freeBytes(status);
     const isFull = free <= status.total * PRECISION;
     const bytesPerMs = before === null ? 0 : (freeBytes(before) - free) / Math.max(at - before.at, 1);
-    const margin =
-      free -
-      Math.max(floorFor(accountOf(status), 'running-restore'), READS_AHEAD * (at - sentAt) * bytesPerMs);
+    const need = this.#context.op.action?.takes?.needs?.[this.storage];
+    const isReplacement = need?.bytes === 0 && need.node === this.#restore.task.node;
+    const level = stopLevel(accountOf(status), isReplacement ? need.usedBefore : 0);
+    const margin = free - Math.max(level, READS_AHEAD * (at - sentAt) * bytesPerMs);
     if (isFull) this.#alert('filled up');
     // A restore whose disks were reserved at its start takes no more space.
     if (isFull || (margin < 0 && before !== null && free < freeBytes(before))) await this.#stop(free);

@@ -7,6 +7,7 @@ import type { StorageView } from '../../model/cluster/storage.ts';
 import { proxwarden } from '../../model/steps/actions.ts';
 import { shellStep, toRun } from '../../model/steps/steps.ts';
 import { advice, type Advice } from '../../util/advice.ts';
+import type { Purpose } from '../space/account.ts';
 import type { Claims } from '../space/claims.ts';
 
 export interface RestoreIssue {
@@ -41,6 +42,11 @@ export type Blocker = Pick<RestoreIssue, 'what' | 'fix'> & {
 /** Token privileges that only some restores need; null: not read. */
 export type RestorePrivileges = Pick<RestoreTarget, 'maySysModify' | 'mayNameDisks' | 'mappingGrants'>;
 
+export interface DiskNeed {
+  readonly bytes: number;
+  readonly purpose: Extract<Purpose, 'restore' | 'replacement'>;
+}
+
 /** The least that a copy needs, whatever its limits are; null: not known. Bytes. */
 export interface ResourceNeeds {
   /** The memory limit. */
@@ -48,7 +54,7 @@ export interface ResourceNeeds {
   /** The guest's memory use when it was last seen running. */
   readonly memoryUsed: number | null;
   /** The space that its disks are known to need on a storage. */
-  readonly disk: (storage: StorageView) => number;
+  readonly disk: (storage: StorageView) => DiskNeed;
 }
 
 /** The facts about a node that could take the copy. */

@@ -24,8 +24,8 @@ export interface Account {
 /** By purpose of a write: the free space that it must leave. */
 const FLOORS = {
   restore: guestReserve,
-  /** A restore that runs is stopped here. Its page cache is still written afterwards. */
-  'running-restore': (account) => (guestReserve(account) * 2) / 3,
+  /** A restore that leaves the storage no fuller than it was. */
+  replacement: () => 0,
   /** The size of an archive that is copied is known, so it needs no margin. */
   copy: archiveReserve,
   backup: (account) => archiveReserve(account) + STOP_MARGIN,
@@ -60,6 +60,14 @@ export function floorFor(account: Account, purpose: Purpose): number {
 /** What a write may take; negative: that much is missing already. */
 export function spareFor(account: Account, purpose: Purpose): number {
   return account.free - account.claimed - floorFor(account, purpose);
+}
+
+/**
+ * The free space at which a running restore is stopped. Its page cache is still written afterwards. A replacement may have
+ * been admitted within the reserve.
+ */
+export function stopLevel(account: Account, usedAtAdmission = 0): number {
+  return (Math.min(guestReserve(account), Math.max(account.total - usedAtAdmission, 0)) * 2) / 3;
 }
 
 /** For file system overhead, and for the writes of guests. Plain LVM shares nothing, so a full one harms no guest. */

@@ -2,8 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { requiredDiskBytes, type RestoreContent } from '../../../../lib/decide/placement/disk-space.ts';
-import { accountOf, floorFor } from '../../../../lib/decide/space/account.ts';
+import {
+  requiredDiskBytes,
+  type RestoreContent,
+  freedDiskBytes,
+} from '../../../../lib/decide/placement/disk-space.ts';
+import { accountOf, floorFor, stopLevel } from '../../../../lib/decide/space/account.ts';
 import type { StorageView } from '../../../../lib/model/cluster/storage.ts';
 import { configFacts, configFromText } from '../../../../lib/pve/replies/parse.ts';
 
@@ -21,6 +25,7 @@ interface Row {
   readonly backup?: RestoreContent['backup'];
   /** GiB; default 8. */
   readonly used?: number | null;
+  readonly lastArchive?: number;
   readonly storage?: Partial<StorageView>;
   readonly mountStorage?: Record<string, string>;
 }
@@ -68,6 +73,17 @@ const NEEDS: readonly (readonly [title: string, row: Row, gib: number])[] = [
     { config: VM, backup: FILE, storage: { type: 'zfspool' } },
     3,
   ],
+  [
+    "a VM's last archive on ZFS, before the backup exists",
+    { config: VM, lastArchive: 3 * GIB, storage: { type: 'zfspool' } },
+    3,
+  ],
+  ['the last archive of a container with mount points', { config: DATA, lastArchive: 30 * GIB }, 33.75],
+  [
+    'not the last archive of a disk that has been emptied since',
+    { config: THIN, lastArchive: 30 * GIB },
+    10.5,
+  ],
   ["a VM's archive", { config: VM, backup: FILE, used: null }, 3],
   ["not a VM's size on a backup server, which is nominal", { config: VM, backup: PBS, used: null }, 0],
   [
@@ -78,7 +94,11 @@ const NEEDS: readonly (readonly [title: string, row: Row, gib: number])[] = [
   ["not a container's size there", { config: THIN, backup: FILE, storage: { reservesVmDisks: true } }, 10.5],
 ];
 
-for (const [title, { config, backup = null, used = 8, storage, mountStorage = {} }, gib] of NEEDS)
+for (const [
+  title,
+  { config, backup = null, used = 8, lastArchive, storage, mountStorage = {} },
+  gib,
+] of NEEDS)
   test(`a restore needs ${title}`, () => {
     const pool = {
       storage: 'pool',
@@ -93,7 +113,7 @@ for (const [title, { config, backup = null, used = 8, storage, mountStorage = {}
       { ...pool, type: 'lvmthin', ...storage },
       { restoreStorage: 'pool', mountStorage },
       configFacts(configFromText(config), config.startsWith(VM) ? 'qemu' : 'lxc').config,
-      { backup, rootUsed: used === null ? null : used * GIB },
+      { backup, lastArchive, rootUsed: used === null ? null : used * GIB },
     );
     assert.equal(need / GIB, gib);
   });
@@ -101,8 +121,33 @@ for (const [title, { config, backup = null, used = 8, storage, mountStorage = {}
 test('a restore that was admitted is not stopped unless it writes more than was known', () => {
   for (const total of [GIB / 2, 20 * GIB, 4000 * GIB]) {
     const pool = accountOf({ type: 'lvmthin', total, used: 0 });
-    const [stop, reserve] = [floorFor(pool, 'running-restore'), floorFor(pool, 'restore')];
+    const [stop, reserve] = [stopLevel(pool), floorFor(pool, 'restore')];
     assert.ok(0 < stop && stop < reserve);
     assert.ok(reserve <= Math.min(total / 10, 3 * GIB));
   }
+});
+
+test('an old copy frees what it has used, and a disk without a measure up to its size', () => {
+  const freed = (config: string, used: number | null, type = 'lvmthin'): number[] => {
+    const isVm = config === VM;
+    const { mounts } = configFacts(configFromText(config), isVm ? 'qemu' : 'lxc').config;
+    const pool = {
+      storage: 'local-lvm',
+      node: 'pve1',
+      active: true,
+      shared: false,
+      content: [],
+      total: 0,
+      used: 0,
+      type,
+    };
+    const { least, most } = freedDiskBytes(pool, mounts, { isVm, used: used && used * GIB });
+    return [least / GIB, most / GIB];
+  };
+  assert.deepEqual(freed(THIN, 8), [10.5, 10.5]);
+  assert.deepEqual(freed(THIN, null), [0, 100]);
+  assert.deepEqual(freed(DATA, 8), [10.5, 60.5]);
+  assert.deepEqual(freed(DATA, 8, 'lvm'), [150, 150]);
+  assert.deepEqual(freed(VM, 8), [8, 8]);
+  assert.deepEqual(freed(ZFS, 8), [0, 0]);
 });

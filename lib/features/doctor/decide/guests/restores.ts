@@ -129,7 +129,10 @@ function checkTargetIssues(
     const { guest, issues: moved } = diskLayout({ guest: context.guest, config, former }, target, there);
     const needs: ResourceNeeds = {
       ...memory,
-      disk: (storage) => requiredDiskBytes(storage, guest.failover, config, content),
+      disk: (storage) => ({
+        bytes: requiredDiskBytes(storage, guest.failover, config, content),
+        purpose: 'restore',
+      }),
     };
     const sourceNode = at.cluster === target.cluster ? at.node : undefined;
     const own = { ...withCurrentVmid({ ...context, guest }), sourceNode };
