@@ -3,14 +3,13 @@
  * the other node can read. Pure.
  */
 
-import { freeBytes } from '../../../../decide/space/account.ts';
 import { diskContent } from '../../../../model/cluster/guest-kind.ts';
 import type { StorageDefinition, StorageView } from '../../../../model/cluster/storage.ts';
 import { isLocalhost } from '../../../../util/address.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import type { NodeStorages, StorageChoice, SurveyedCluster, SurveyedGuest } from './draft.ts';
 import { isValidName } from './names.ts';
-import { includedGuests, isBackedUpTo, isNodeLocalStorage, storageForNode } from './storages.ts';
+import { freeBytes, includedGuests, isBackedUpTo, isNodeLocalStorage, storageForNode } from './storages.ts';
 
 /** One of the two nodes. */
 export interface Member {

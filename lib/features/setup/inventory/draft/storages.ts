@@ -1,6 +1,5 @@
 /** Chooses the storages of a new inventory by what the guests use today. Free space only breaks ties. Pure. */
 
-import { freeBytes } from '../../../../decide/space/account.ts';
 import { diskContent } from '../../../../model/cluster/guest-kind.ts';
 import {
   SYSTEM_STORAGE_PATH,
@@ -68,6 +67,10 @@ export function isBackedUpTo(
   { jobs = [] }: SurveyedCluster,
 ): boolean {
   return jobs.some((job) => job.enabled && job.storage === storage && job.guests.includes(vmid));
+}
+
+export function freeBytes({ total, used }: StorageView): number {
+  return total === null ? 0 : Math.max(0, total - (used ?? 0));
 }
 
 /** Whether the storage is local to each node. `/var/lib/vz` is on the system disk, even if it is marked as shared. */
