@@ -14,7 +14,7 @@ import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import { listingNode, type BackupSurvey, type GuestBackups } from './list.ts';
 
 /** Removing even a large file is quick, and a backup server only removes a reference. */
-const REMOVAL_LIMIT_MS = 10 * MINUTE_MS;
+export const REMOVAL_LIMIT_MS = 10 * MINUTE_MS;
 
 /** After a minute, a guest may have moved, or lost a backup that the plan would count as kept. */
 export function isTooOldToPrune({ runtime }: Pick<ActContext, 'runtime'>, { at }: BackupSurvey): boolean {

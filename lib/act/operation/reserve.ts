@@ -5,18 +5,21 @@ import {
   spaceRefusal,
   SYSTEM_STORAGE,
   type SpaceRefusal,
+  type SpaceNeed,
 } from '../../decide/backups/archive-space.ts';
 import type { NodeStorage } from '../../decide/backups/keepers.ts';
 import { mayHaveVmid } from '../../decide/copies/clusters-and-vmids.ts';
-import { accountOf, floorFor, spareFor, type Writer } from '../../decide/space/account.ts';
+import { accountOf, floorFor, spareFor, type Writer, sharesSpace } from '../../decide/space/account.ts';
 import { GROWTH_FACTOR, lastArchiveBytes, nextArchiveBytes } from '../../decide/space/archive-size.ts';
 import { awaitedBytes } from '../../decide/times/forecast.ts';
 import type { StorageStatus, StorageView } from '../../model/cluster/storage.ts';
+import type { ResourceDemand } from '../../model/decision.ts';
 import type { TaskRecord } from '../../model/operation.ts';
 import type { UnsavedRecord } from '../../model/state/nightly.ts';
 import { onNode, shellStep, toRun } from '../../model/steps/steps.ts';
 import { readDiskArchives, type DiskArchives } from '../../observe/backups/disk-archives.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
+import { sum } from '../../util/lists.ts';
 import { formatSize } from '../../util/units.ts';
 import type { GuestContext } from './current-copy.ts';
 import { readThinPool, tryMeasuring } from './node-storage.ts';
@@ -38,21 +41,45 @@ interface BackupKind {
 
 export type Space = NonNullable<TaskRecord['space']>;
 
-/** Returns the space that is and must stay free. Throws NoSpaceError, FailedError if the storage is not active, and PveError. */
+export interface ArchiveWrite {
+  readonly writer: Writer;
+  /** What the restore that follows needs, by storage. */
+  readonly needs?: ResourceDemand['needs'];
+}
+
+/** The space that is and must stay free. Throws FailedError if the storage is not active, and PveError. */
+export async function readArchiveSpace(
+  context: GuestContext,
+  place: NodeStorage,
+  { writer, needs }: ArchiveWrite,
+): Promise<Space> {
+  const { cluster } = context.guest;
+  const { storages } = await (await quorateApi(context, cluster)).resources({ signal: context.signal });
+  return readSpace(context, { ...place, cluster }, storages, writer, needs);
+}
+
+/** Returns like `readArchiveSpace`, and also throws NoSpaceError. */
 export async function assertArchiveFits(
   context: GuestContext,
   place: NodeStorage,
   bytes: number,
-  writer: Writer = 'copy',
+  write: ArchiveWrite = { writer: 'copy' },
 ): Promise<Space> {
-  const { cluster } = context.guest;
-  const { storages } = await (await quorateApi(context, cluster)).resources({ signal: context.signal });
-  const space = await readSpace(context, { ...place, cluster }, storages, writer);
+  const space = await readArchiveSpace(context, place, write);
   if (space.free - bytes >= space.floor) return space;
-  const { free, floor, where } = tightest(place, space);
-  const { spare } = await archivesAt(context, cluster, place);
-  const { text, next } = spaceRefusal(where, { free, floor, bytes }, spare);
+  const { text, next } = await refuseArchive(context, place, space, { bytes });
   throw new NoSpaceError(text, { hint: next });
+}
+
+export async function refuseArchive(
+  context: GuestContext,
+  place: NodeStorage,
+  space: Space,
+  need: Omit<SpaceNeed, 'free' | 'floor'>,
+): Promise<SpaceRefusal> {
+  const { free, floor, where } = tightest(place, space);
+  const { spare } = await archivesAt(context, context.guest.cluster, place);
+  return spaceRefusal(where, { ...need, free, floor }, spare);
 }
 
 /**
@@ -155,11 +182,18 @@ async function readSpace(
   place: Omit<BackupPlace, 'vmid'>,
   storages: readonly StorageView[],
   writer: Writer,
+  needs: ArchiveWrite['needs'] = {},
 ): Promise<Space> {
   // Unlike vzdump, a copy would not notice that the storage is inactive, which only the API reports.
   const byShell = writer === 'copy' ? null : await tryMeasuring(context, place);
   const account = accountOf(byShell?.status ?? (await statusOf(context, place.cluster, place)));
-  const [free, floor] = [account.free, floorFor(account, writer)];
+  const here = storages.filter(({ node }) => node === place.node);
+  const needOn = (id: string): number => (needs[id]?.node === place.node ? needs[id].bytes : 0);
+  const disk = here.find(({ storage }) => storage === place.storage);
+  // On ZFS, the restore takes its space from the same pool.
+  const restore = sum(here.filter((each) => sharesSpace(each, disk)).map(({ storage }) => needOn(storage)));
+  const ofRestore = restore === 0 ? 0 : restore + floorFor(account, 'restore');
+  const [free, floor] = [account.free, Math.max(floorFor(account, writer), ofRestore)];
   const thin = await readThinPool(context, place, storages);
   const direct = byShell === null ? undefined : { ...byShell.at, pool: thin?.name };
   if (thin === null) return { free, floor, direct };
@@ -169,7 +203,8 @@ async function readSpace(
   const name = id ?? thin.name;
   // Guests that are down get their space first. The pool's own floor stays, since their restores lower its free space.
   const running = writer === 'backup' ? context.operations.running() : [];
-  const awaited = awaitedBytes(running, context.state.read(), { node: place.node, storage: name });
+  const awaited =
+    needOn(name) + awaitedBytes(running, context.state.read(), { node: place.node, storage: name });
   const ofPool = accountOf({ ...thin, type: 'lvmthin' }, awaited);
   const pool = {
     name,

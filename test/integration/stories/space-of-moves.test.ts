@@ -50,3 +50,16 @@ test("a VM's move to ZFS needs at least the space of its last archive", async (t
   const { text } = await home.type(move);
   assert.equal(placeOf(home), 'pve2/1000101', text);
 });
+
+test('the two archives of a failback must fit on the NAS together', async (t) => {
+  const home = await spaceHome(t, [128, 128], cloud(5, 10), WITH_NAS);
+  await outage(home);
+  const { storages } = home.stage.lab;
+  const { size, free } = home.usage('pve1', 'nas');
+  Object.assign(storages.demand('nas', 'pve1'), { sizeMiB: Math.round((size - free + 4.5) * 1024) });
+  await home.steps('wait 1m');
+  assert.match(
+    await refused(home, 'failback cloud'),
+    /two archives of about 6(\.\d)? GiB in all do not fit on nas.*--accept-loss changes:101/,
+  );
+});

@@ -12,6 +12,11 @@ function descendsFrom(write: Write | undefined, earlier: Write | undefined): boo
   return earlier === undefined;
 }
 
+/** ProxWarden has copied or made it, on a node's own storage. */
+export function isOwnArchive(volid: string, archives: readonly Archive[]): boolean {
+  return archives.some((each) => each.volid === volid && isOnNodeStorage(each) && OURS.test(each.notes));
+}
+
 /**
  * ProxWarden has copied or made it, and an intact archive has all of its writes and would survive the guest's node, or
  * is on the same storage.
@@ -23,7 +28,7 @@ export function isSurplusArchive(
   running: readonly { readonly vmid: number; readonly node: string }[],
 ): boolean {
   const own = archives.find((archive) => archive.volid === volid);
-  if (own === undefined || !isOnNodeStorage(own) || !OURS.test(own.notes)) return false;
+  if (own === undefined || !isOwnArchive(volid, archives)) return false;
   return archives.some(
     (other) =>
       other !== own &&

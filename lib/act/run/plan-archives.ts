@@ -1,0 +1,241 @@
+/**
+ * Plans the archives of guests that return to their vmids, before anything is written. The original's archive and the
+ * copy's must fit together, if necessary in the space of the archives that the failback supersedes.
+ */
+
+import { spaceRefusal, type SpaceRefusal } from '../../decide/backups/archive-space.ts';
+import { nodeStoragesOf, type NodeStorage } from '../../decide/backups/keepers.ts';
+import { supersededArchives, type Superseded } from '../../decide/backups/superseded.ts';
+import { fail, stopAt } from '../../decide/gate.ts';
+import { withoutArchiveAdvice } from '../../decide/leftovers/archive-plan.ts';
+import { accountOf, spareFor, type Writer } from '../../decide/space/account.ts';
+import { GROWTH_FACTOR, lastArchiveBytes, nextArchiveBytes } from '../../decide/space/archive-size.ts';
+import { diskUsedBy } from '../../model/cluster/guest-lookup.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Decision, FailoverAction, OwnVmid, SupersededArchive } from '../../model/decision.ts';
+import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
+import { advice, joinAdvice } from '../../util/advice.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
+import { sum } from '../../util/lists.ts';
+import { listed } from '../../util/text.ts';
+import { listGuestBackups } from '../backup/list.ts';
+import { stillProtectedBackups } from '../backup/protect.ts';
+import { volidsInUse } from '../backup/prune.ts';
+import { reusableArchive } from '../copy/original-facts.ts';
+import type { OverwriteConsent } from '../copy/own-vmid.ts';
+import type { ActContext } from '../operation/context.ts';
+import type { GuestContext } from '../operation/current-copy.ts';
+import { readArchiveSpace, refuseArchive } from '../operation/reserve.ts';
+
+/** The name of the loss of the current copy's last backup on another node. */
+const LAST_BACKUP = 'last-backup';
+
+interface Return {
+  readonly action: FailoverAction;
+  readonly own: OwnVmid;
+  readonly observation: Observation;
+  /** The losses that the operator has accepted; null: the move is no failback, and deletes no archive. */
+  readonly accepted: readonly string[] | null;
+  /** By storage: what the guests before this one leave there. */
+  readonly claimed: Map<string, number>;
+}
+
+/** What a storage takes before the guest is back, and then for its first backup. */
+interface Peak extends NodeStorage {
+  readonly archives: readonly number[];
+  readonly afterwards: number;
+  readonly writer: Writer;
+}
+
+/** Adds the plan to each decision, or refuses it. `consentOf` is undefined unless these are failbacks. */
+export async function withArchivesPlanned(
+  context: ActContext,
+  decisions: readonly Decision[],
+  observation: Observation,
+  consentOf: ((guest: ProtectedGuest) => OverwriteConsent | null) | undefined,
+): Promise<Decision[]> {
+  const [planned, claimed] = [[...decisions], new Map<string, number>()];
+  for (const [index, decision] of decisions.entries()) {
+    const [{ action }, guest] = [decision, context.inventory.guests[decision.container]];
+    if (action?.ownVmid === undefined || action.volid !== null || guest === undefined) continue;
+    const accepted = consentOf === undefined ? null : (consentOf(guest)?.acceptedLosses ?? []);
+    const move = { action, own: action.ownVmid, observation, accepted, claimed };
+    try {
+      planned[index] = await withPlan({ ...context, guest }, decision, move);
+    } catch (error) {
+      rethrowUnlessStepFailed(error, context.signal);
+      const text = `cannot plan the space for its archives (${messageOf(error)})`;
+      planned[index] = refusal(decision, { text, next: error.hint ?? advice`run ${proxwarden('doctor')}` });
+    }
+  }
+  return planned;
+}
+
+function refusal(decision: Decision, { text, next }: SpaceRefusal): Decision {
+  const gate = fail('target', text, next);
+  const gates = decision.gates.map((each) => (each.gate === 'target' ? gate : each));
+  return stopAt(decision, 'blocked', gate, gates);
+}
+
+async function withPlan(context: GuestContext, decision: Decision, move: Return): Promise<Decision> {
+  const { guest } = context;
+  const { action, own, observation, claimed } = move;
+  const view = observation.clusters[guest.cluster];
+  const sizes = await archiveSizes(context, move);
+  const storages = nodeStoragesOf(guest, view);
+  const peaks = peaksOf(move, sizes);
+  const isOwn = (peak: Peak): boolean => storages.some(({ storage }) => storage === peak.storage);
+  const mayDelete = move.accepted !== null && decision.verdict.kind === 'healthy';
+  const supersedes: SupersededArchive[] = [];
+  for (const peak of peaks) {
+    const found = isOwn(peak)
+      ? await planOnNode(context, move, peak, mayDelete ? storages : [])
+      : planOnShare(move, peak);
+    if (Array.isArray(found)) {
+      supersedes.push(...found);
+      continue;
+    }
+    const { over, archive } = own;
+    const without =
+      over === null || archive?.storage !== peak.storage || sizes.original === 0
+        ? []
+        : [
+            withoutArchiveAdvice(guest.name, over, [...archive.acceptedLosses, ...(archive.saves ?? [])]),
+            advice`to keep the original instead, run ${proxwarden('failback', guest.name, { 'keep-original': true })}, which gives the guest a new vmid`,
+          ];
+    return refusal(decision, { ...found, next: joinAdvice([found.next, ...without], '; ') });
+  }
+  if (!peaks.some(isOwn)) return decision;
+  for (const { storage, archives, afterwards } of peaks)
+    claimed.set(storage, (claimed.get(storage) ?? 0) + sum(archives) + afterwards);
+  return {
+    ...decision,
+    why: `${decision.why}${deletionText(supersedes)}`,
+    action: { ...action, ownVmid: { ...own, archives: { ...sizes, supersedes } } },
+  };
+}
+
+/** The original's archive is smaller than the copy's by as much as the guest has grown. An earlier failback's is reused. */
+async function archiveSizes(
+  context: GuestContext,
+  { action: { from }, own: { over, archive }, observation }: Return,
+): Promise<{ readonly copy: number; readonly original: number }> {
+  const { guest, state } = context;
+  const used = diskUsedBy(observation.clusters[from.cluster], from);
+  const known = observation.backups.filter(({ cluster }) => cluster === from.cluster);
+  const copy = nextArchiveBytes(lastArchiveBytes(known, from.vmid), used).likely;
+  if (over === null || archive === undefined || (await reusableArchive(context, guest, over)) !== null)
+    return { copy, original: 0 };
+  const before = state.read().containers[guest.name]?.identity?.originalUsed;
+  return { copy, original: before === undefined || used === null ? copy : copy * Math.min(before / used, 1) };
+}
+
+function peaksOf(
+  { action: { from, target, takes }, own, accepted }: Return,
+  { copy, original }: { readonly copy: number; readonly original: number },
+): Peak[] {
+  const writer = accepted === null ? 'backup' : 'failback';
+  const writes = [
+    { node: target.node, storage: takes?.copy?.storage, bytes: copy, writer: 'copy' },
+    { node: from.node, storage: takes?.backups, bytes: copy, writer },
+    { node: target.node, storage: own.archive?.storage, bytes: original, writer },
+  ] as const;
+  return [...new Set(writes.flatMap(({ storage }) => storage ?? []))].flatMap((storage) => {
+    const here = writes.filter((write) => write.storage === storage);
+    const archives = here.map(({ bytes }) => bytes).filter((bytes) => bytes > 0);
+    // The first of them is written last, so its floor applies.
+    return here.slice(0, 1).map((write) => ({
+      ...write,
+      storage,
+      archives,
+      afterwards: write.node === target.node ? copy : 0,
+    }));
+  });
+}
+
+/** The gates have checked each archive by itself. A backup server stores the data that both have only once. */
+function planOnShare({ action, observation }: Return, peak: Peak): SpaceRefusal | [] {
+  const view = observation.clusters[action.target.cluster];
+  const storage = view?.storages.find((each) => each.node === peak.node && each.storage === peak.storage);
+  const [account, bytes] = [accountOf(storage), sum(peak.archives)];
+  if (account === null || !storage?.shared || storage.type === 'pbs' || peak.archives.length < 2) return [];
+  return spareFor(account, 'remote-backup') >= bytes
+    ? []
+    : spaceRefusal({ ...peak, isShared: true }, { ...account, floor: 0, bytes, isPair: true }, []);
+}
+
+/**
+ * The archives to delete if they are in the way, or why that would not be enough. The list allows for growth, for the
+ * guests before this one, and for the first backup at home. `storages`: those on which archives may be deleted.
+ */
+async function planOnNode(
+  context: GuestContext,
+  { action, accepted, claimed }: Return,
+  peak: Peak,
+  storages: readonly NodeStorage[],
+): Promise<SpaceRefusal | SupersededArchive[]> {
+  const { node, storage, archives, afterwards, writer } = peak;
+  const [place, bytes] = [{ node, storage }, sum(archives)];
+  const needs = action.takes?.needs;
+  const ample = await readArchiveSpace(context, place, { writer: 'backup', needs });
+  const wanted =
+    (bytes + afterwards) * GROWTH_FACTOR + (claimed.get(storage) ?? 0) - (ample.free - ample.floor);
+  if (wanted <= 0) return [];
+  const space = await readArchiveSpace(context, place, { writer, needs });
+  const here = (await listSuperseded(context, storages)).filter(({ backup }) => backup.storage === storage);
+  const sizeOf = (some: readonly Superseded[]): number => sum(some.map(({ backup }) => backup.size));
+  const older = here.filter(({ isLast }) => !isLast);
+  const missing = bytes - (space.free - space.floor);
+  const needsLast = missing > sizeOf(older);
+  if (missing > sizeOf(here) || (needsLast && accepted?.includes(LAST_BACKUP) !== true)) {
+    const deleted = older.map(({ backup }) => backup);
+    const { text, next } = await refuseArchive(context, place, space, {
+      bytes,
+      isPair: archives.length > 1,
+      deleted,
+    });
+    if (missing > sizeOf(here)) return { text, next };
+    const step = proxwarden('failback', context.guest.name, {
+      'accept-loss': [...(accepted ?? []), LAST_BACKUP].join(','),
+    });
+    return {
+      text,
+      next: advice`${next}; if you accept that a failure of ${action.from.node} during the failback loses all changes since the failover, run ${step} to delete the copy's last backup on ${node} first`,
+    };
+  }
+  return here
+    .filter((_, index) => sizeOf(here.slice(0, index)) < wanted)
+    .map(({ backup, isLast }) => ({
+      volid: backup.volid,
+      isProtected: backup.protected,
+      ...(isLast ? { last: needsLast ? ('given-up' as const) : ('kept' as const) } : {}),
+    }));
+}
+
+async function listSuperseded(
+  context: GuestContext,
+  storages: readonly NodeStorage[],
+): Promise<Superseded[]> {
+  const { guest, state, operations, runtime } = context;
+  if (storages.length === 0) return [];
+  const found = await listGuestBackups(context, guest);
+  // Nothing is deleted while it is uncertain which copy is the current one.
+  if (found.problems.length > 0) return [];
+  const ours = [
+    ...stillProtectedBackups(operations.list().operations, guest.name),
+    ...(state.read().containers[guest.name]?.kept ?? []).flatMap(({ volid, refused }) =>
+      refused === undefined ? volid : [],
+    ),
+  ];
+  const [inUse, now] = [volidsInUse(operations.running()), runtime.clock.now()];
+  return supersededArchives(found.backups, storages, ours, { ...found, guest, inUse, now });
+}
+
+function deletionText(supersedes: readonly SupersededArchive[]): string {
+  const names = supersedes.map(({ volid, last }) => {
+    if (last === undefined) return volid;
+    return `${volid} (${last === 'kept' ? 'once the guest is back' : "the copy's last backup on another node"})`;
+  });
+  return names.length === 0 ? '' : `; if space is short, this deletes ${listed(names, Infinity)}`;
+}
