@@ -47,7 +47,7 @@ export const failback = defineCommand({
       .example('$0 failback --node pve1', 'move all guests of pve1 back')
       .example('$0 failback dns web', 'move both in order of priority, in parallel as `limits` allows')
       .epilogue(
-        'The home node is set by `home:` in the inventory, and defaults to the node of the original. Without --original-vmid or --keep-original, `failback:` in the inventory applies. If that is not set either, the command asks at a terminal. The previous copy is kept stopped. If the failback fails before the new copy starts, the previous copy is started again.',
+        'The home node is set by `home:` in the inventory, and defaults to the node of the original. Without --original-vmid or --keep-original, `failback:` in the inventory applies. If that is not set either, the command asks at a terminal, and otherwise refuses to overwrite unique data. The previous copy is kept stopped. If the failback fails before the new copy starts, the previous copy is started again.',
       ),
   run: (args, invocation) => runFailback(args, invocation),
 });

@@ -21,14 +21,14 @@ import { targetLabel } from './copies/clusters-and-vmids.ts';
 import type { GuestCase } from './decision-input.ts';
 import { stoppingGate } from './gate.ts';
 
-/** The gate that fails for the same cause, and whose advice would repeat or contradict that of the first. */
-const ALSO_FAILS: Readonly<Partial<Record<GateName, GateName>>> = {
-  ha: 'return',
-  pending: 'target',
-  quorum: 'home',
-  lineage: 'home',
-  outdated: 'home',
-  source: 'home',
+/** The gates that fail for the same cause, and whose advice would repeat or contradict that of the first. */
+const ALSO_FAILS: Readonly<Partial<Record<GateName, readonly GateName[]>>> = {
+  ha: ['return'],
+  pending: ['target'],
+  quorum: ['home', 'vmid'],
+  lineage: ['home', 'vmid'],
+  outdated: ['home', 'vmid'],
+  source: ['home', 'vmid'],
 };
 
 /**
@@ -38,7 +38,7 @@ const ALSO_FAILS: Readonly<Partial<Record<GateName, GateName>>> = {
 export function obstaclesOf({ gates, current }: Decision): Gate[] {
   const failed = gates
     .filter(({ ok }) => !ok)
-    .filter(({ gate }, _, all) => !all.some((cause) => ALSO_FAILS[cause.gate] === gate));
+    .filter(({ gate }, _, all) => !all.some((cause) => ALSO_FAILS[cause.gate]?.includes(gate) === true));
   const remaining = failed.filter(({ confirms }) => current === null || confirms !== nodeKey(current));
   return remaining.length > 0 ? remaining : failed;
 }

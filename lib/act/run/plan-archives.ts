@@ -23,7 +23,7 @@ import { listGuestBackups } from '../backup/list.ts';
 import { stillProtectedBackups } from '../backup/protect.ts';
 import { volidsInUse } from '../backup/prune.ts';
 import { reusableArchive } from '../copy/original-facts.ts';
-import type { OverwriteConsent } from '../copy/own-vmid.ts';
+import type { VmidChoice } from '../copy/own-vmid.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { GuestContext } from '../operation/current-copy.ts';
 import { readArchiveSpace, refuseArchive } from '../operation/reserve.ts';
@@ -53,13 +53,15 @@ export async function withArchivesPlanned(
   context: ActContext,
   decisions: readonly Decision[],
   observation: Observation,
-  consentOf: ((guest: ProtectedGuest) => OverwriteConsent | null) | undefined,
+  consentOf: ((guest: ProtectedGuest) => VmidChoice) | undefined,
 ): Promise<Decision[]> {
   const [planned, claimed] = [[...decisions], new Map<string, number>()];
   for (const [index, decision] of decisions.entries()) {
     const [{ action }, guest] = [decision, context.inventory.guests[decision.container]];
     if (action?.ownVmid === undefined || action.volid !== null || guest === undefined) continue;
-    const accepted = consentOf === undefined ? null : (consentOf(guest)?.acceptedLosses ?? []);
+    const choice = consentOf?.(guest);
+    const named = choice === 'keep-original' ? [] : (choice?.acceptedLosses ?? []);
+    const accepted = consentOf === undefined ? null : named;
     const move = { action, own: action.ownVmid, observation, accepted, claimed };
     try {
       planned[index] = await withPlan({ ...context, guest }, decision, move);

@@ -76,7 +76,7 @@ function command(): fc.Arbitrary<string> {
     { weight: 2, arbitrary: name.map((n) => `run failover ${n} --planned`) },
     { weight: 1, arbitrary: fc.tuple(name, node).map(([n, to]) => `run failover ${n} --planned --to ${to}`) },
     { weight: 2, arbitrary: name.map((n) => `run ack ${n}`) },
-    { weight: 1, arbitrary: name.map((n) => `run failback ${n}`) },
+    { weight: 1, arbitrary: name.map((n) => `run failback ${n} --keep-original`) },
     { weight: 1, arbitrary: name.map((n) => `run backup ${n}`) },
     { weight: 2, arbitrary: name.map((n) => `run drill ${n}`) },
     { weight: 1, arbitrary: name.map((n) => `run drill ${n} &`) },
@@ -165,9 +165,11 @@ export const interruption = fc
     ...(movedBefore || cause === 'failback' ? [`run failover ${n} --planned`, 'cron'] : []),
     `after /${call}/: ${delay}${fault} ${victim}`,
     ...(returns ? [`after /${call}/: in 25s: ${fault === 'kill' ? 'revive' : 'mend'} ${victim}`] : []),
-    { move: `run failover ${n} --planned`, failback: `run failback ${n}`, failure: `kill home-of-${n}` }[
-      cause
-    ],
+    {
+      move: `run failover ${n} --planned`,
+      failback: `run failback ${n} --keep-original`,
+      failure: `kill home-of-${n}`,
+    }[cause],
     'cron 4',
   ]);
 
@@ -176,7 +178,7 @@ const homecoming = fc
   .tuple(name, node)
   .map(([n, to]) => [
     `run failover ${n} --planned`,
-    `run failback ${n}`,
+    `run failback ${n} --keep-original`,
     `migration of ${n} to ${to}`,
     'cron 3',
   ]);

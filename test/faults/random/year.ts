@@ -71,7 +71,7 @@ function worksOn(node: string, container: string, work: readonly Happening[]): H
     `run maintenance --node ${node} --for 2h --reason update`,
     ...work,
     `run maintenance end --node ${node}`,
-    `run failback ${container}`,
+    `run failback ${container} --keep-original`,
     'cron 2',
   ];
 }
@@ -93,7 +93,7 @@ const returns = (node: string, container: string): Happening[] => [
   `plug ${node} on`,
   'wait 2m',
   'cron 3',
-  `run failback ${container}`,
+  `run failback ${container} --keep-original`,
   'cron 2',
 ];
 

@@ -105,8 +105,8 @@ export const STORIES: readonly Story[] = [
     'run failover web --planned --yes',
   ),
   story('return of a node', 'node-dies', RETURNS, 'cron 2'),
-  story('failback', 'node-dies', `${RETURNS}; cron 2`, 'run failback web'),
-  story('failback of a VM', 'vm-failback', `${RETURNS}; cron 2`, 'run failback home'),
+  story('failback', 'node-dies', `${RETURNS}; cron 2`, 'run failback web --keep-original'),
+  story('failback of a VM', 'vm-failback', `${RETURNS}; cron 2`, 'run failback home --keep-original'),
   story('cleanup', 'cleanup', `${MOVED}; run backup web`, 'run cleanup web --now --yes web'),
   story(
     'cleanup of a node',

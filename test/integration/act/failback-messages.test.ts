@@ -14,7 +14,7 @@ test('the result and the notification of a failback name it, and those of a fail
   await b.look();
   const away = await b.act({ mode: 'planned' });
   assert.match(away.outcome.text, /^dns is running on /);
-  const { decision } = await b.run(decideFailback(b.context, b.guest, () => null));
+  const { decision } = await b.run(decideFailback(b.context, b.guest, () => 'keep-original'));
   assert.ok(decision !== null);
   const op = await b.run(beginOperation(b.context, { guest: b.guest, decision }));
   assert.match(failoverUnderWay(b.context) ?? '', /^a failback of dns /);

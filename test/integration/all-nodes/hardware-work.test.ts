@@ -76,7 +76,7 @@ test('the downtime of a failback is announced, and shown in the history', async 
     4,
     'expect 1 mails of /failback stops web for about/',
   );
-  await play('as pve2', 'run failback web --yes', 'run history web');
+  await play('as pve2', 'run failback web --keep-original --yes', 'run history web');
   await play(String.raw`expect said /failback +done +(\d[^-]*?)?\d+ (s|min) +- +op/`);
 });
 

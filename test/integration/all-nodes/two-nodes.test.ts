@@ -24,7 +24,12 @@ test('one alert and one answer recover the guests, also after a day, and they re
     'expect mail /was down for (25 h|1 d)/',
   );
   await play('expect onboot 101 off', 'expect 0 calls of /cluster.ha/', 'revive pve1', 4, ...ON_PVE2);
-  await play('as pve1', 'run failback web --yes', 'expect running web on pve1', 'expect no data destroyed');
+  await play(
+    'as pve1',
+    'run failback web --keep-original --yes',
+    'expect running web on pve1',
+    'expect no data destroyed',
+  );
 });
 
 test('a poll between the lowering of the votes and the failover does not repeat the alert', async (t) => {

@@ -88,7 +88,7 @@ test('a failback does not overwrite it either', () =>
     ...MOVE,
     'run failback web --original-vmid',
     'expect said /--accept-loss pxarexclude/',
-    'expect vmid 2000101 on pve1',
+    'expect exit 4',
     KEPT,
     'run failback web --accept-loss pxarexclude',
     'expect exit 0',

@@ -40,7 +40,7 @@ test('without a NAS, a guest regains its vmid on its own node', () => {
     'as pve1',
     'snapshot old of 101, 3h ago',
     'run failover web --planned --yes',
-    'run failback web --yes',
+    'run failback web --keep-original --yes',
     'expect vmid 2000101 on pve1',
     'run failback web --accept-loss snapshot:old --yes',
     'expect exit 0',

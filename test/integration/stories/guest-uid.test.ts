@@ -97,7 +97,7 @@ for (const kind of KINDS) {
       'expect running web on pve2',
       'revive pve1',
       'cron 3',
-      'run failback web',
+      'run failback web --keep-original',
       'expect running web on pve1',
       'expect 0 calls of /force=1|allow-identity-mismatch/',
     ]));

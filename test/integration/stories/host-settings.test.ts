@@ -296,6 +296,8 @@ for (const [title, move] of Object.entries({
       'cron',
       FAIL_BACK,
       'expect said /--accept-loss dev0/',
+      'expect exit 4',
+      'run failback web --yes --keep-original',
       'expect vmid 101 on pve1',
       runsWith('pve1/2000101'),
     ]));

@@ -206,7 +206,7 @@ test('a failback succeeds beside many other copies if each call takes 2.5 s', ()
   playHome(homeWith(OTHERS, 0, ['pve1', 'pve2', 'pve3']), [
     ...FAILED_OVER,
     '9999 times /./ waits 2500ms',
-    'run failback web --yes',
+    'run failback web --keep-original --yes',
     'expect exit 0',
     'expect running web on pve1',
   ]));

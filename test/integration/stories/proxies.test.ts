@@ -54,7 +54,7 @@ for (const [name, front] of Object.entries({ nginx, caddy }))
         'expect running web on pve2',
         'revive pve1',
         'cron 3',
-        'run failback web --yes',
+        'run failback web --keep-original --yes',
         'expect exit 0',
         'expect running web on pve1',
       ]));

@@ -84,3 +84,54 @@ test('giving up the changes gives up nothing else', () =>
     'run failback web --accept-loss changes:101,snapshot:old',
     ...AT_HOME,
   ]));
+
+test('the refusal for a full backup storage names the way without an archive', () =>
+  playHome(TOKEN, [
+    ...OUTAGE,
+    'fill nas',
+    'wait 1m',
+    `${FAILBACK} --dry-run`,
+    WITHOUT_ARCHIVE,
+    ...UNTOUCHED,
+  ]));
+
+test('a guest that cannot have its vmid stays where it is, and the others return', () =>
+  playHome(
+    {
+      ...TOKEN,
+      world: {
+        drills: true,
+        containers: [{ vmid: 102, name: 'db', node: 'pve1', serves: ['tcp 10.0.0.102:5432'] }],
+        backups: [101, 102].map((vmid) => ({ vmid, age: '4h' })),
+      },
+      more: `  db: { vmid: 102, nodes: [pve2], checks: [tcp: '10.0.0.102:5432'] }\n${AUTOMATIC.more}`,
+    },
+    [
+      'snapshot old of 101, 5h ago',
+      ...OUTAGE,
+      'run failback --node pve1 --dry-run',
+      'expect said /`proxwarden failback db --original-vmid`/',
+      'run failback --node pve1 --original-vmid --dry-run',
+      'run failback --node pve1 --plan PLAN',
+      'expect exit 4',
+      'expect said /`proxwarden failback web --accept-loss snapshot:old`.*`proxwarden failback web --keep-original`/',
+      'expect vmid 102 on pve1',
+      'expect running db on pve1',
+      'expect 0 calls of /1000101.status.shutdown/',
+      'run failback web --keep-original --dry-run',
+      'run failback web --plan PLAN',
+      'expect vmid 2000101 on pve1',
+    ],
+  ));
+
+test('the prompt proposes a new vmid only if no flag has chosen the original one', () =>
+  playHome(TOKEN, [
+    'snapshot old of 101, 5h ago',
+    ...OUTAGE,
+    'answer yes',
+    'run failback web --original-vmid',
+    'expect exit 4',
+    'run failback web',
+    'expect said /a new vmid instead of CT 101/',
+    'expect vmid 2000101 on pve1',
+  ]));

@@ -208,9 +208,11 @@ class Life {
       const { node: full } = home.layout.extras?.fullPool ?? {};
       if (full !== undefined && new RegExp(`free \\S+ \\S+ on [^;]*${full}`, 'i').test(text))
         home.otherData = 0;
-      // If the pool has no space for a test copy beside the original, the owner does without the test.
-      for (const [, line = ''] of text.matchAll(/`proxwarden (failback \S+ --accept-loss\s+unverified)`/g))
-        await home.type(line.replaceAll(/\s+/g, ' '));
+      // As a last step, the owner gives up an original that cannot be archived.
+      const losses =
+        attempt < 2 ? [] : text.matchAll(/`proxwarden\s+(failback\s+\S+\s+--accept-loss\s+changes:\d+)`/g);
+      for (const line of new Set([...losses].map(([, words = '']) => words.replaceAll(/\s+/g, ' '))))
+        await home.type(line);
       await home.work();
       await home.obey();
     }
@@ -241,8 +243,7 @@ class Life {
     for (const { name, vmid, node } of this.guests) {
       const copy = home.running(name);
       if (copy?.node !== node) continue;
-      if (copy.vmid !== vmid && !told.includes(`failback ${name} --original-vmid`))
-        this.faults.add(`15: ${name} has the vmid ${copy.vmid}, and no message offers its own`);
+      if (copy.vmid !== vmid) this.faults.add(`15: ${name} has the vmid ${copy.vmid}, which nobody chose`);
       const copies = home.stage.labs
         .containers()
         .filter(

@@ -40,7 +40,7 @@ async function homeward(
     decideOwnVmid(
       bench.context,
       w.container(),
-      { to: { cluster: 'home', node: home }, consent: null },
+      { to: { cluster: 'home', node: home }, choice: 'keep-original' },
       w.observation,
     ),
   );
