@@ -29,6 +29,36 @@ export function leftOutOf(record: Recorded | undefined, copy: Generation | null)
   return (copy === null ? undefined : record?.leftOut?.[recordKey(copy)]) ?? [];
 }
 
+/**
+ * The original's devices that its owner has also given the current copy, such as a stick that was carried to its node.
+ * They belong to the original's node as well, so a failback sets them like those that were left out.
+ */
+export function carriedDevices(
+  original: ArchivedConfig,
+  current: ArchivedConfig,
+  home: Target,
+): HostSetting[] {
+  const present = hostSettings(current).map(({ lines }) => JSON.stringify(lines));
+  return hostSettings(original)
+    .filter(
+      ({ kind, paths, lines }) =>
+        kind === 'device' && paths.length === 0 && present.includes(JSON.stringify(lines)),
+    )
+    .map((setting) => ({ ...setting, leftOn: nodeKey(home) }));
+}
+
+/** What a move puts back where it fits: what the copy lacks, and the devices of `carriedDevices`. */
+export function returningSettings(
+  record: Recorded | undefined,
+  copy: Generation | null,
+  carried: readonly HostSetting[] = [],
+): HostSetting[] {
+  const others = leftOutOf(record, copy).filter(
+    ({ name }) => !carried.some((device) => device.name === name),
+  );
+  return [...others, ...carried];
+}
+
 /** The settings that the next copy should have: those of the restored config, and those that the current copy lacks. */
 export function wantedSettings(
   config: ArchivedConfig,

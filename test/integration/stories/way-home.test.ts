@@ -1,5 +1,6 @@
 /** Invariant 15: a guest returns to its vmid in the space that it has, and loses its original only by name. */
 
+import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AUTOMATIC, KINDS, playHome, type Home } from '../../support/harness/one-guest.ts';
 
@@ -135,3 +136,32 @@ test('the prompt proposes a new vmid only if no flag has chosen the original one
     'expect said /a new vmid instead of CT 101/',
     'expect vmid 2000101 on pve1',
   ]));
+
+const STICK = 'host=1a86:7523';
+
+for (const [what, value] of [
+  ["the original's device", STICK],
+  ['another device', 'host=10c4:ea60'],
+] as const)
+  test(`a copy to which its owner has added ${what} ${value === STICK ? 'returns with it' : 'keeps the original'}`, () =>
+    playHome(
+      {
+        ...SHELL,
+        kind: 'qemu',
+        config: { usb0: STICK },
+        failover: 'auto: true, restoreVia: auto, runWithout: [usb0]',
+      },
+      [
+        ...OUTAGE,
+        ({ lab }) => lab.editConfig(1_000_101, (text) => text.replace(/^usb0: .*$/m, `usb0: ${value}`)),
+        'cron 2',
+        FAILBACK,
+        ...(value === STICK
+          ? [...AT_HOME, 'expect not said /lacks? usb0/']
+          : ['expect said /--accept-loss usb0/', ...UNTOUCHED]),
+        async (stage) =>
+          assert.ok(
+            (await stage.run(stage.lab.admin('GET', '/nodes/pve1/qemu/101/config', []))).includes(STICK),
+          ),
+      ],
+    ));

@@ -3,7 +3,7 @@
 import { volidInCluster } from '../../../decide/copies/clusters-and-vmids.ts';
 import { isHalfRestored } from '../../../decide/copies/half-restored.ts';
 import { originOf, planBridges } from '../../../decide/placement/bridges.ts';
-import { leftOutOf, wantedSettings } from '../../../decide/placement/left-out.ts';
+import { returningSettings, wantedSettings } from '../../../decide/placement/left-out.ts';
 import { dataNotInBackup, excludedFromBackup } from '../../../decide/placement/omissions.ts';
 import type { ArchivedConfig } from '../../../model/cluster/guest-config.ts';
 import { guestLabel } from '../../../model/cluster/guest-kind.ts';
@@ -47,7 +47,7 @@ export async function restoreOnce(
   const settings = wantedSettings(
     archived.config,
     guest.failover,
-    leftOutOf(context.state.read().containers[guest.name], action.from),
+    returningSettings(context.state.read().containers[guest.name], action.from, action.ownVmid?.carried),
   );
   if (settings.length > 0 || (op.data.hostSettings ?? action.hostSettings) !== undefined)
     op.data.hostSettings = settings;
