@@ -206,6 +206,18 @@ describe('a root shell over ssh', { skip: SKIP }, () => {
           assert.deepEqual([rules(), bench.lab.files('proxwarden/retired')], [own, []]);
         });
 
+    test('a config moves between nodes without a saved firewall file', async () => {
+      const [sha1, other] = [sum(), 'nodes/pve2/lxc/101.conf'];
+      setRules('[RULES]\n');
+      await move(CONFIG, other, sha1);
+      assert.equal(existsSync(join(file('pve'), `${other}.fw`)), false);
+      await move(other, CONFIG, sha1);
+      assert.deepEqual(
+        [rules(), sum(), existsSync(join(file('pve'), `${CONFIG}.fw`))],
+        ['[RULES]\n', sha1, false],
+      );
+    });
+
     test('a config that an earlier release has moved aside returns to the current firewall file', async () => {
       const sha1 = sum();
       renameSync(join(file('pve'), CONFIG), join(file('pve'), ASIDE));

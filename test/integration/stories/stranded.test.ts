@@ -69,6 +69,24 @@ for (const kind of KINDS) {
     ]));
 }
 
+test('with a root shell, the failback is the only step after the return of the node', () =>
+  playHome({ more: 'shell: { ssh: {} }' }, [
+    ...OUTAGE,
+    moveConfig('pve1', 'pve2'),
+    ...FAILOVER,
+    'cron 3',
+    'expect vmid 101 on pve2',
+    ({ rules }) => rules.destroyed({ vmid: 101, node: 'pve2' }),
+    'revive pve1',
+    'cron 8',
+    'expect mail /`proxwarden failback /',
+    'expect running web on pve2',
+    'run failback --node pve1 --original-vmid',
+    'expect running web on pve1',
+    'expect onboot 101 on',
+    'expect no data destroyed',
+  ]));
+
 test('a moved config goes back if its node returns before a failover, and nothing is restored', () =>
   playHome({ failover: 'auto: true' }, [
     ...OUTAGE,
