@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { story } from '../../compare/directed.ts';
+import { faultsOf, noiseOf } from '../../compare/noise.ts';
 import { Player } from '../../compare/play.ts';
 import { URGENT } from '../../compare/steps.ts';
 import { storyOf } from '../../compare/story.ts';
@@ -86,4 +87,14 @@ test('the alarm of a blocked guest has its step, while the other guests of its n
   const player = new Player(storyOf(2109));
   await player.play();
   assert.deepEqual(player.faults, []);
+});
+
+test('a guest that starts again on its returned node has one all-clear, with the return', async () => {
+  const player = new Player(storyOf(2107));
+  await player.play();
+  const { transcript } = player.recorder;
+  const allClears = transcript.messages.filter(({ sent }) => /\bweb is up\b/.test(sent));
+  assert.equal(allClears.length, 1);
+  assert.match(allClears[0]?.sent ?? '', /pve1 is back online/);
+  assert.deepEqual([...player.faults, ...faultsOf(noiseOf(transcript))], []);
 });

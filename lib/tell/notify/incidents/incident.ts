@@ -94,6 +94,11 @@ export function roleOf(notice: Notice): Role {
   return urgency === 'urgent' && since === undefined ? 'own' : 'aside';
 }
 
+/** Whether the notice is no message by itself during an outage. */
+export function isDetail({ urgency, next }: Notice): boolean {
+  return urgency === 'info' && next === undefined;
+}
+
 export function guestsOf({
   container,
   about,

@@ -8,9 +8,9 @@ import { isLater } from '../../../model/state/clock-skew.ts';
 import type { GuestState, State } from '../../../model/state/state.ts';
 import { storedDecision } from '../../../model/state/told.ts';
 import { HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
-import { needKeyOf, type Notice } from '../facts/notices.ts';
+import { needKeyOf, nodeIn, type Notice } from '../facts/notices.ts';
 import { hasLostNode, isMoving, type Progress } from '../facts/progress.ts';
-import { isProgram } from '../incidents/incident.ts';
+import { isDetail, isProgram, roleOf } from '../incidents/incident.ts';
 
 /** How long a notice may wait for the rest of its event. */
 const MAX_WAIT_MS = {
@@ -58,6 +58,9 @@ export function eventOf(notice: Notice): Event | undefined {
     return container === null ? 'return' : 'recovery';
   if (topic === 'down') return kind === 'still-down' ? undefined : 'outage';
   const condition = kindOf(needKeyOf(notice) ?? '');
+  // A detail of an outage waits for its all-clear, or else the result of a start would be sent before that.
+  if (condition === undefined && container !== null && isDetail(notice) && roleOf(notice) === 'aside')
+    return 'recovery';
   return condition && (urgency === 'info' ? OF_ALL_CLEARS : OF_ALERTS)[condition];
 }
 
@@ -87,8 +90,11 @@ export function isEventOpen(notice: Notice, progress: Progress): boolean {
   )
     return false;
   const place = state.containers[container ?? '']?.current;
+  // The notice of a return is about a guest that has left that node, where others may be starting.
+  const nodes = [place?.node, event === 'return' ? nodeIn(about) : undefined];
   const onNode = Object.entries(state.containers).filter(
-    ([, { current }]) => place == null || (current?.cluster === place.cluster && current.node === place.node),
+    ([, { current }]) =>
+      place == null || (current?.cluster === place.cluster && nodes.includes(current.node)),
   );
   switch (event) {
     case 'outage':

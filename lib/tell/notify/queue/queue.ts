@@ -15,6 +15,7 @@ import {
   guestsOf,
   hasEnded,
   Incident,
+  isDetail,
   isHealthy,
   isProgram,
   readsIncidents,
@@ -201,7 +202,6 @@ function releasedAsides(
   news: readonly Notice[],
   { state, now }: Progress,
 ): OutboxEntry[] {
-  const isDetail = ({ urgency, next }: Notice): boolean => urgency === 'info' && next === undefined;
   const reminded = new Set(news.filter(({ about }) => about?.since !== undefined).flatMap(guestsOf));
   const heldSince = (notice: Notice): number =>
     Math.min(
