@@ -25,7 +25,7 @@ const Common = z.object({
 });
 
 /** What ProxWarden does about an outage without an operator. */
-const recovery = z.enum(['failover', 'restart', 'wait']).optional();
+const recovery = z.enum(['failover', 'restart', 'tried', 'wait']).optional();
 /** The data that a failover has lost or would lose, and when its backup was created. */
 const loss = { lostMs: number, backupAt: number };
 /** A figure is an upper limit, since the start of the outage or the newest backup was not seen. */

@@ -173,3 +173,29 @@ for (const failover of ['auto: false', 'auto: true, autoRestart: true'])
       'run audit',
       'expect not said /autoRestart/',
     ]));
+
+test('a start that helps has one message, which says what had failed', () =>
+  playHome(RESTARTS, [
+    'cron 3',
+    'crash 101',
+    'cron 10',
+    'expect 1 mails of /web/',
+    'expect mail /Resolved: web is up[^]+stopped on pve1/',
+  ]));
+
+test('after a start that fails, the alarm says what has been tried', () =>
+  playHome(RESTARTS, [
+    'cron 3',
+    'each start of 101 fails with no such device',
+    'crash 101',
+    'cron 4',
+    'expect mail /web is down[^]+Nothing to do[^]+has tried to restart it/',
+  ]));
+
+test('with automatic failover, the alarm does not wait for the restart', () =>
+  playHome({ ...RESTARTS, failover: 'auto: true' }, [
+    'cron 3',
+    'break web',
+    'cron 3',
+    'expect mail /web is down/',
+  ]));

@@ -167,6 +167,17 @@ story(
   },
 );
 
+story('a restart that does not help has one message, with the step', {}, async (play) => {
+  play.edit(['defaults', 'failover'], { autoRestart: true, restoreStorage: 'local-lvm' });
+  const received = play.listen();
+  await play.home.step('break web');
+  await play.minutes(8);
+  assert.deepEqual(
+    received().map(({ commands }) => commands),
+    [['proxwarden failover web']],
+  );
+});
+
 story('starts that keep failing withdraw no step', {}, async (play) => {
   play.edit(['defaults', 'failover'], { autoRestart: true, verify: '5m', restoreStorage: 'local-lvm' });
   const received = play.listen();

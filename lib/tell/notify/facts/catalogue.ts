@@ -382,7 +382,11 @@ function outlook({ recovery, dueAt, name, n }: Facts, now: number): string {
       ? `Unless ${n('it recovers', 'they recover')}, ProxWarden restarts or moves ${them} ${when}.`
       : `Unless ${name} returns, ProxWarden fails ${who} over ${when}.`;
   }
-  const doing = `ProxWarden is ${recovery === 'failover' ? `failing ${who} over` : `restarting ${who}`} now`;
+  const doing = {
+    failover: `ProxWarden is failing ${who} over now`,
+    restart: `ProxWarden is restarting ${who} now`,
+    tried: `ProxWarden has tried to restart ${who}`,
+  }[recovery];
   return time === null
     ? `${doing}. You are notified when ${n('it is', 'they are')} up, or if you must act.`
     : `${doing}. Expect ${them} back ${time}.`;

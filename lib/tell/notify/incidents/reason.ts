@@ -13,6 +13,8 @@ export const STEP_GAP_MS = 2 * MINUTE_MS;
 export const SETTLE_MS = 3 * MINUTE_MS;
 /** How much later than promised a guest may be expected back without another message. */
 export const TOLERANCE_MS = 10 * MINUTE_MS;
+/** How long an alarm waits for its step. A restart that has not helped is known after three polls; a slow stop takes longer. */
+const AWAITED_MS = { alert: SETTLE_MS, stop: MINUTE_MS, start: SETTLE_MS + 30_000 } as const;
 
 export type Reason =
   /** The target has had no message about this outage, or only about a doubt. */
@@ -42,10 +44,10 @@ export interface Comparison {
 /** `soon`: there may be a reason within minutes, so other messages about the guest wait for it. Null: there is no news. */
 export function reasonToSend(comparison: Comparison): Reason | 'soon' | null {
   const { incident, standing, last, now } = comparison;
-  const { asking, unseenSince, mayWait } = standing;
+  const { asking, unseenSince, mayWait, awaited } = standing;
   const { cause } = incident;
   if (cause !== undefined && isCauseNews(cause, comparison))
-    return mayWait && standing.isStepComing && now - cause.at < SETTLE_MS ? 'soon' : 'first';
+    return mayWait && awaited !== undefined && now - cause.at < AWAITED_MS[awaited] ? 'soon' : 'first';
   // The next poll may have a better step than the failed operation, or none.
   if (mayWait && unseenSince !== undefined && now - unseenSince < SETTLE_MS) return 'soon';
   if (last === undefined) return (asking ?? incident.event) === undefined ? null : 'first';

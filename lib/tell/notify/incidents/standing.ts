@@ -4,8 +4,10 @@ import { measuredIntervalMs } from '../../../decide/health/poll-rate.ts';
 import { expectedArrivals } from '../../../decide/times/forecast.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import { kindOf } from '../../../model/conditions.ts';
+import { mayOnlyRestart } from '../../../model/inventory/consent.ts';
 import type { Operation } from '../../../model/operation.ts';
 import { idOf } from '../../../model/owner-step.ts';
+import { hasRequestedStart } from '../../../model/phase.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../../model/state/clock-skew.ts';
 import { storedDecision } from '../../../model/state/told.ts';
 import { getOwn, groupBy } from '../../../util/lists.ts';
@@ -28,8 +30,11 @@ export interface Standing {
   readonly answeredAt: number | undefined;
   /** When an operation or the owner last changed something, if no poll has seen the result yet. */
   readonly unseenSince: number | undefined;
-  /** A run has found the guest blocked, and raises the condition with its step when it ends. */
-  readonly isStepComing: boolean;
+  /**
+   * What may soon bring a step. `alert`: a run has found the guest blocked, and raises its condition when it ends.
+   * `stop` and `start`: that half of a restart, after which nothing else is automatic.
+   */
+  readonly awaited: 'alert' | 'stop' | 'start' | undefined;
   /** A recovery of this kind has failed in this outage, so the start of another does not show that an obstacle is gone. */
   readonly isRetrying: boolean;
   readonly isPaused: boolean;
@@ -51,18 +56,32 @@ export function standingOf(incident: Incident, guest: string, progress: Progress
   const isIdle = operation === undefined && dueAt === undefined;
   const isInPlace = operation !== undefined && operation.kind !== 'failover';
   const failure = isIdle && event?.step !== undefined && !isAfter(answeredAt, event.at) ? event : undefined;
+  const isBlocked = polledAt === undefined && storedDecision(state.told, guest)?.kind === 'blocked';
   return {
     asking: (isSeen ? asking : undefined) ?? failure,
     operation,
     dueAt,
     answeredAt,
     unseenSince: isSeen || !isIdle ? undefined : changedAt,
-    isStepComing: polledAt === undefined && storedDecision(state.told, guest)?.kind === 'blocked',
+    awaited: isBlocked ? 'alert' : lastRestartOf(guest, { operation, asking }, progress),
     isRetrying: isAfter(undone?.at, lastHealthyAt) || (isInPlace && event !== undefined),
     isOutOfSight: state.needs['sight']?.toldAt != null && state.needs['sight'].dormant !== true,
     isPaused: state.paused !== null,
     mayWait: intervalMs !== null && intervalMs <= RARE_RUNS_MS,
   };
+}
+
+function lastRestartOf(
+  guest: string,
+  { operation, asking }: Pick<Standing, 'operation' | 'asking'>,
+  { state, guests = {} }: Progress,
+): Standing['awaited'] {
+  const failover = getOwn(guests, guest)?.failover;
+  if (failover === undefined || !mayOnlyRestart(failover) || operation?.kind === 'failover') return undefined;
+  if (operation !== undefined) return hasRequestedStart(operation) ? 'start' : 'stop';
+  // The polls after a start that has worked decide whether it has helped.
+  const { restartedAt = null, streak } = getOwn(state.containers, guest) ?? {};
+  return restartedAt !== null && streak?.kind !== 'stopped' && asking === undefined ? 'start' : undefined;
 }
 
 /** When the owner last acted, and when they or an operation last changed something. */

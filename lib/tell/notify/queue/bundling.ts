@@ -56,6 +56,7 @@ export function eventOf(notice: Notice): Event | undefined {
     return seenAt !== undefined && urgency !== 'info' ? 'backups' : 'move';
   if (kind === 'up' || kind === 'fixed' || kind === 'up-again' || kind === 'unverified')
     return container === null ? 'return' : 'recovery';
+  if (topic === 'down' && state === 'past') return 'recovery';
   if (topic === 'down') return kind === 'still-down' ? undefined : 'outage';
   const condition = kindOf(needKeyOf(notice) ?? '');
   // A detail of an outage waits for its all-clear, or else the result of a start would be sent before that.

@@ -81,12 +81,15 @@ export function addNotices(
     const [isKnown, isRepeat] = [outbox.known.includes(key), outbox.known.includes(attempt)];
     outbox.known.push(...[...new Set([key, attempt])].filter((id) => !outbox.known.includes(id)));
     if (isKnown) continue;
+    const earlier = getOwn(outbox.incidents, notice.container ?? '');
     const role = progress === undefined ? 'own' : applyNotice(outbox.incidents, notice, progress.state);
     for (const target of isRepeat ? [] : targets.filter(({ topics }) => wants(topics, notice))) {
       const alert = takeHeldAlert(outbox, entryFor(target, notice));
       const news = progress === undefined ? notice : newsFor(outbox, target, notice, progress);
       if (news === null) continue;
       const entry = entryFor(target, news);
+      if (role === 'end' && notice.topic === 'restart')
+        outbox.waiting.push(...unsentCause(outbox, earlier, target));
       // A warning that has ended before anybody heard of it needs no all-clear.
       if (alert?.isDispensable === true && notice.urgency === 'info' && role !== 'end') continue;
       if (!readsIncidents(target) || role === 'own' || role === 'end') outbox.waiting.push(entry);
@@ -98,6 +101,20 @@ export function addNotices(
   outbox.known.splice(0, Math.max(0, outbox.known.length - MAX_KEYS));
   for (const { name } of targets)
     for (const list of ['waiting', 'held'] as const) outbox[list] = withoutTooMany(outbox[list], name);
+}
+
+/** An alarm that has waited for a restart becomes a part of its all-clear, which else would not say what had failed. */
+function unsentCause(
+  { waiting }: Outbox,
+  incident: Incident | undefined,
+  target: NotifyTarget,
+): OutboxEntry[] {
+  const { cause, sent = {} } = incident ?? {};
+  if (cause === undefined || !readsIncidents(target) || Object.hasOwn(sent, target.name)) return [];
+  if (waiting.some((each) => each.target === target.name && each.notice.key === cause.key)) return [];
+  return [
+    entryFor(target, { ...cause, urgency: 'info', about: cause.about && { ...cause.about, state: 'past' } }),
+  ];
 }
 
 /** A program gets every event. The notices of one failover or return share a message as long as that is queued. */

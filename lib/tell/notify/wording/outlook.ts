@@ -7,6 +7,8 @@ import { withFacts, type AnyFacts, type Kind } from '../../../model/about.ts';
 import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { Decision, Gate } from '../../../model/decision.ts';
 import { INTERNAL } from '../../../model/internal.ts';
+import { mayOnlyRestart } from '../../../model/inventory/consent.ts';
+import { storedDecision } from '../../../model/state/told.ts';
 import { advice, joinAdvice } from '../../../util/advice.ts';
 import { getOwn } from '../../../util/lists.ts';
 import { listed } from '../../../util/text.ts';
@@ -88,7 +90,7 @@ function withSkippedGuests(notice: Notice, { state: { containers, silent }, gues
   return { ...notice, next: joinAdvice([notice.next ?? [], step].flat(), '; ') };
 }
 
-function withRecovery(notice: Notice, { state, running, decisions }: Progress): Notice {
+function withRecovery(notice: Notice, { state, running, decisions, guests = {} }: Progress): Notice {
   const { about, container, topic } = notice;
   if (about === undefined) return notice;
   const adding = (facts: AnyFacts): Notice => ({ ...notice, about: withFacts(about, facts) });
@@ -114,6 +116,14 @@ function withRecovery(notice: Notice, { state, running, decisions }: Progress): 
   if (op?.kind === 'failover' || arrivals.has(container))
     return adding({ ...ofNode, recovery: 'failover', dueAt: arrivals.get(container) });
   if (op?.kind === 'restart' || op?.kind === 'start') return adding({ recovery: 'restart' });
+  // An alarm that has waited for a restart may find the failures being counted anew.
+  const failover = getOwn(guests, container)?.failover;
+  const isTried =
+    failover !== undefined &&
+    mayOnlyRestart(failover) &&
+    getOwn(state.containers, container)?.restartedAt != null;
+  if (isTried && storedDecision(state.told, container)?.kind !== 'blocked')
+    return adding({ recovery: 'tried' });
   if (decision === undefined || !isStored(decision, state)) return notice;
   const stop = stoppingGate(decision);
   if (decision.kind === 'blocked') return withObstacle(notice, stop, state);
