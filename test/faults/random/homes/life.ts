@@ -19,8 +19,8 @@ const Jobs = z.object({ data: z.array(z.record(z.string(), z.unknown())) });
 /** The last summary of `init`, and what follows it. */
 const READY = /.*\b(\d+) of \d+ guests? (?:is|are) ready(.*)/;
 
-/** The GiB that a restore leaves free. */
-const POOL_RESERVE = 3;
+/** The GiB that a restore must be expected to leave free, and those at which it is stopped. */
+const [POOL_RESERVE, POOL_STOP] = [3, 2];
 
 export interface Result {
   readonly faults: readonly string[];
@@ -285,7 +285,7 @@ class Life {
       );
       // On ZFS, the guests share the system disk. Without archives there, only restores take its space.
       const isOnlyPool = isZfs && backupsOn !== 'local';
-      const reserve = share * (isOnlyPool ? POOL_RESERVE : reserveOf(isZfs ? 0 : system));
+      const reserve = share * (isOnlyPool ? POOL_STOP : reserveOf(isZfs ? 0 : system));
       // Nothing can stop the owner's job, so an alert must name it.
       const isOwnersFault =
         backupsOn === 'local' && jobKeeps !== null && /\bjob nightly\b/.test(this.#toldSince(0));
