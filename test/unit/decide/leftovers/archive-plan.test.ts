@@ -72,11 +72,19 @@ test('the test restore prefers the home node, and needs free space', () => {
   const guest = w.container('dns');
   const { restoreStorage } = guest.failover;
   const content = { backup: backupOf({ size: GIB }), rootUsed: null };
-  const input = { original: at('pve1/101@0'), config: PLAIN, content, backupStorage: guest.backup.storage };
+  const input = {
+    original: at('pve1/101@0'),
+    config: PLAIN,
+    content,
+    backupStorage: guest.backup.storage,
+    reserved: new Map(),
+  };
   const fill = (node: string): void => {
     for (const storage of w.view.storages) if (storage.node === node) storage.used = storage.total;
   };
   assert.deepEqual(testPlaceOf(guest, w.view, input), { node: 'pve1', storage: restoreStorage, missing: 0 });
+  const reserved = new Map([[`home/pve1/${restoreStorage} need`, Infinity]]);
+  assert.equal(testPlaceOf(guest, w.view, { ...input, reserved })?.node, 'pve2');
   fill('pve1');
   assert.equal(testPlaceOf(guest, w.view, input)?.node, 'pve2');
   fill('pve2');
