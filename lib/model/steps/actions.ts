@@ -31,7 +31,11 @@ export const ACTIONS = {
   'backup unprotect': { harm: 'lose-data', flags: { volid: VALUE } },
   check: { ...HARMLESS, flags: { count: {} } },
   'check-and-failover': HARMLESS,
-  cleanup: { harm: 'lose-data', takesSeveral: true, flags: { now: {}, vmid: FOR_ONE, 'dry-run': HARMLESS } },
+  cleanup: {
+    harm: 'lose-data',
+    takesSeveral: true,
+    flags: { now: {}, backups: {}, vmid: FOR_ONE, 'dry-run': HARMLESS },
+  },
   decide: { ...HARMLESS, flags: { explain: {} } },
   doctor: HARMLESS,
   drill: { ...HARMLESS, flags: { all: {} } },

@@ -15,6 +15,15 @@ const AT_HOME = [
 const UNTOUCHED = ['expect 0 calls of /force=1|status.shutdown/', 'expect running web on pve2'];
 const TOKEN: Home = { ...AUTOMATIC, world: { drills: true } };
 const SHELL: Home = { ...TOKEN, more: `${AUTOMATIC.more}\nshell: { ssh: { user: root } }` };
+const WITH_DB: Home = {
+  ...TOKEN,
+  world: {
+    drills: true,
+    containers: [{ vmid: 102, name: 'db', node: 'pve1', serves: ['tcp 10.0.0.102:5432'] }],
+    backups: [101, 102].map((vmid) => ({ vmid, age: '4h' })),
+  },
+  more: `  db: { vmid: 102, nodes: [pve2], checks: [tcp: '10.0.0.102:5432'] }\n${AUTOMATIC.more}`,
+};
 const READ = '/SHELL read-archive/';
 const WITHOUT_ARCHIVE = 'expect said /`proxwarden failback web --accept-loss changes:101`/';
 
@@ -97,33 +106,22 @@ test('the refusal for a full backup storage names the way without an archive', (
   ]));
 
 test('a guest that cannot have its vmid stays where it is, and the others return', () =>
-  playHome(
-    {
-      ...TOKEN,
-      world: {
-        drills: true,
-        containers: [{ vmid: 102, name: 'db', node: 'pve1', serves: ['tcp 10.0.0.102:5432'] }],
-        backups: [101, 102].map((vmid) => ({ vmid, age: '4h' })),
-      },
-      more: `  db: { vmid: 102, nodes: [pve2], checks: [tcp: '10.0.0.102:5432'] }\n${AUTOMATIC.more}`,
-    },
-    [
-      'snapshot old of 101, 5h ago',
-      ...OUTAGE,
-      'run failback --node pve1 --dry-run',
-      'expect said /`proxwarden failback db --original-vmid`/',
-      'run failback --node pve1 --original-vmid --dry-run',
-      'run failback --node pve1 --plan PLAN',
-      'expect exit 4',
-      'expect said /`proxwarden failback web --accept-loss snapshot:old`.*`proxwarden failback web --keep-original`/',
-      'expect vmid 102 on pve1',
-      'expect running db on pve1',
-      'expect 0 calls of /1000101.status.shutdown/',
-      'run failback web --keep-original --dry-run',
-      'run failback web --plan PLAN',
-      'expect vmid 2000101 on pve1',
-    ],
-  ));
+  playHome(WITH_DB, [
+    'snapshot old of 101, 5h ago',
+    ...OUTAGE,
+    'run failback --node pve1 --dry-run',
+    'expect said /`proxwarden failback db --original-vmid`/',
+    'run failback --node pve1 --original-vmid --dry-run',
+    'run failback --node pve1 --plan PLAN',
+    'expect exit 4',
+    'expect said /`proxwarden failback web --accept-loss snapshot:old`.*`proxwarden failback web --keep-original`/',
+    'expect vmid 102 on pve1',
+    'expect running db on pve1',
+    'expect 0 calls of /1000101.status.shutdown/',
+    'run failback web --keep-original --dry-run',
+    'run failback web --plan PLAN',
+    'expect vmid 2000101 on pve1',
+  ]));
 
 test('the prompt proposes a new vmid only if no flag has chosen the original one', () =>
   playHome(TOKEN, [
@@ -165,3 +163,29 @@ for (const [what, value] of [
           ),
       ],
     ));
+
+test('status names one command for all that an outage has left, which waits and spares the backups in use', () =>
+  playHome(WITH_DB, [
+    ...OUTAGE,
+    'run status',
+    'expect not said /to clean up/',
+    'run failback --node pve1 --original-vmid --yes',
+    'cron',
+    'run status',
+    'expect said /(web and db|db and web): old copies remain .CT 100010. on pve2 and CT 100010. on pve2.; .* wait .* run `proxwarden cleanup \\w+ \\w+ --backups`/',
+    'run cleanup web db --backups --yes web,db',
+    'expect exit 4',
+    'expect copies web 2',
+    'wait 169h',
+    'back up 101 on nas',
+    'back up 102 on nas',
+    'cron',
+    'run cleanup web db --backups --yes web,db',
+    'expect exit 0',
+    'expect copies web 1',
+    'expect copies db 1',
+    'expect 0 protected backups',
+    ({ labs }) => assert.deepEqual(new Set(labs.backups().map(({ vmid }) => vmid)), new Set([101, 102])),
+    'run status',
+    'expect not said /to clean up/',
+  ]));
