@@ -37,6 +37,8 @@ export function movedConfigFinding(
       next: advice`run ${onNode(node, returnConfigStep(view, old, node))}, then ${proxwarden('failback', guest.name)}`,
       act: null,
       isHarmless: true,
+      // The alert about the outage may still be open, and must not pass for this one.
+      part: `moved config ${old.vmid}`,
     };
   return {
     container: guest.name,

@@ -8,11 +8,13 @@ import { guestsAt } from '../../model/cluster/guest-lookup.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
 import { strandedAt } from '../../model/cluster/stranded.ts';
 import type { Cluster, ProtectedGuest, OrphanPolicy } from '../../model/inventory/inventory.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
 import { guestStep, onNode, shellStep, toRun } from '../../model/steps/steps.ts';
 import { advice, type Advice, type Step } from '../../util/advice.ts';
 import { mayHaveVmid } from './clusters-and-vmids.ts';
 import type { Copies } from './find-copies.ts';
 import { copyName } from './names.ts';
+import { returnConfigStep, strandedText } from './stranded.ts';
 
 export interface Orphan {
   readonly node: string;
@@ -101,20 +103,37 @@ function rebootProblem({ node, vmid }: Orphan, { nodes, guests, standalone }: Cl
   return standalone || left * 2 > nodes.length ? null : `without ${node} the cluster would lose quorum`;
 }
 
-/** Names the orphan and the copy that it runs beside: `CT 101 is running on pve1 without a config…`. */
-export function orphanText({ node, vmid, type }: Orphan, { current }: Pick<Copies, 'current'>): string {
-  const beside = current === null ? '' : `, in addition to ${copyName(current)}`;
-  return `${guestLabel({ vmid, type })} is running on ${node} without a config (seen in netstat)${beside}`;
-}
-
 /**
- * The command with which an operator stops the orphan, or inspects it first: a token without VM.Audit gets incomplete
- * lists without an error, so the guest may not be an orphan at all.
+ * Names the orphan and the copy that it runs beside, with the operator's step. Without a current copy, that is to inspect
+ * it: a token without VM.Audit gets incomplete lists without an error, so the guest may not be an orphan at all.
  */
-export function orphanAdvice(orphan: Orphan, { current }: Pick<Copies, 'current'>): Advice {
-  return current === null
-    ? advice`${toRun(onNode(orphan.node, guestStep(orphan, 'config')))}; if the config exists, the token lacks VM.Audit on /vms`
-    : toRun(onNode(orphan.node, stopOrphanStep(orphan)));
+export function describeOrphan(
+  { name }: ProtectedGuest,
+  orphan: Orphan,
+  { current }: Pick<Copies, 'current'>,
+  view: ClusterView,
+): { readonly text: string; readonly next: Advice } {
+  const { node, vmid } = orphan;
+  const text = `${guestLabel(orphan)} is running on ${node} without a config (seen in netstat)`;
+  if (current === null)
+    return {
+      text,
+      next: advice`${toRun(onNode(node, guestStep(orphan, 'config')))}; if the config exists, the token lacks VM.Audit on /vms`,
+    };
+  const stop = onNode(node, stopOrphanStep(orphan));
+  const isCurrent = current.cluster === view.cluster && current.node === node && current.vmid === vmid;
+  const stranded = isCurrent ? strandedAt(view, current) : undefined;
+  if (stranded === undefined)
+    return { text: `${text}, in addition to ${copyName(current)}`, next: toRun(stop) };
+  // The node was only disconnected, and this is the only copy.
+  const { movedTo } = stranded;
+  return {
+    text: `${text}; ${strandedText(stranded)}`,
+    next:
+      movedTo === null
+        ? advice`put its config back, which loses nothing; if that is impossible, run ${stop}, then ${proxwarden('failover', name)} to restore the newest backup`
+        : advice`${toRun(onNode(node, returnConfigStep(view, current, movedTo.node)))}, which loses nothing`,
+  };
 }
 
 /** The command for root on the orphan's node. Without a config, neither `pct` nor `qm` knows the guest. */

@@ -245,3 +245,36 @@ test('the other node is still down once the survivor is stand-alone, and its fai
     'cron 2',
     'expect health web healthy',
   ]));
+
+test('the step for a moved config is mailed if its node returns right after the failover', () =>
+  playHome({}, [
+    ...OUTAGE,
+    moveConfig('pve1', 'pve2'),
+    'cron',
+    ...FAILOVER,
+    'revive pve1',
+    'wait 1m',
+    'cron 8',
+    'expect mail /`mv .etc.pve.nodes.pve2.\\S+ .etc.pve.nodes.pve1.\\S+` on pve2, then `proxwarden failback web`/',
+  ]));
+
+for (const [what, change, step] of [
+  [
+    'moved',
+    moveConfig('pve1', 'pve2'),
+    '`mv .etc.pve.nodes.pve2.lxc.101.conf .etc.pve.nodes.pve1.lxc.101.conf`',
+  ],
+  ['deleted', deleteConfigs(), '[Pp]ut its config back'],
+] as const)
+  test(`nobody is told to stop the only copy, which has kept running while its config was ${what}`, () =>
+    playHome({}, [
+      'cron',
+      'cut pve1',
+      'cron 4',
+      change,
+      'cron',
+      'mend pve1',
+      'cron 5',
+      'expect not said /in addition to/',
+      `expect 1 mails of /${step}/`,
+    ]));

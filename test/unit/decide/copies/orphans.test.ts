@@ -4,8 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copiesOf } from '../../../../lib/decide/copies/find-copies.ts';
 import {
+  describeOrphan,
   orphanStopProblem,
-  orphanAdvice,
   orphansOf,
   orphanPolicy,
 } from '../../../../lib/decide/copies/orphans.ts';
@@ -51,7 +51,7 @@ test('an orphaned VM is called a VM, and is not stopped with lxc-stop', () => {
   assert.match(problem(w) ?? '', /lxc-stop cannot stop a VM/);
   const copies = copiesOf(w.container(), w.observation, w.state.containers['dns']);
   assert.match(
-    textOf(orphanAdvice(orphan, copies)),
+    textOf(describeOrphan(w.container(), orphan, copies, w.view).next),
     /`kill \$\(cat \/var\/run\/qemu-server\/101\.pid\)` on pve1/,
   );
 });
@@ -132,7 +132,8 @@ test('the node’s setting overrides the cluster’s, and the default is to noti
 });
 
 test('does not advise stopping a guest if the token sees no copy and may lack a privilege', () => {
-  const orphan = { node: 'pve1', vmid: 101 };
-  assert.match(textOf(orphanAdvice(orphan, { current: null })), /the token lacks VM\.Audit/);
-  assert.doesNotMatch(textOf(orphanAdvice(orphan, { current: null })), /lxc-stop/);
+  const w = orphaned();
+  const { next } = describeOrphan(w.container(), { node: 'pve1', vmid: 101 }, { current: null }, w.view);
+  assert.match(textOf(next), /the token lacks VM\.Audit/);
+  assert.doesNotMatch(textOf(next), /lxc-stop/);
 });
