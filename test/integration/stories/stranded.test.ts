@@ -278,3 +278,21 @@ for (const [what, change, step] of [
       'expect not said /in addition to/',
       `expect 1 mails of /${step}/`,
     ]));
+
+test('a copy whose config was deleted during the outage can be forgotten, but no other', () =>
+  playHome(MANUAL, [
+    'cron',
+    'run failover web --planned --yes',
+    'cron',
+    'kill pve2',
+    'cron 2',
+    'run ack web --forget-copy',
+    'expect said /still existed at the last poll/',
+    deleteConfigs('pve2', 1_000_101),
+    'cron',
+    'run ack web --forget-copy',
+    'expect said /is no longer tracked/',
+    'cron 2',
+    'run status',
+    'expect said /CT 101 on pve1/',
+  ]));
