@@ -199,3 +199,12 @@ test('with automatic failover, the alarm does not wait for the restart', () =>
     'cron 3',
     'expect mail /web is down/',
   ]));
+
+test('with runs every four minutes, the alarm does not wait for the restart', () =>
+  playHome(RESTARTS, [
+    'cron',
+    ...Array.from({ length: 3 }, () => ['wait 3m', 'cron']).flat(),
+    'break web',
+    ...Array.from({ length: 3 }, () => ['wait 3m', 'cron']).flat(),
+    'expect mail /web is down/',
+  ]));

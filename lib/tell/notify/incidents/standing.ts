@@ -18,6 +18,8 @@ import { guestsOf, type Incident, type Incidents } from './incident.ts';
 
 /** With longer gaps between runs, nothing waits for the next one. */
 const RARE_RUNS_MS = 5 * MINUTE_MS;
+/** Cron's minute, with some delay. */
+const FREQUENT_RUNS_MS = 90_000;
 const RECOVERIES: ReadonlySet<string> = new Set<Operation['kind']>(['failover', 'restart', 'start']);
 
 export interface Standing {
@@ -78,6 +80,9 @@ function lastRestartOf(
 ): Standing['awaited'] {
   const failover = getOwn(guests, guest)?.failover;
   if (failover === undefined || !mayOnlyRestart(failover) || operation?.kind === 'failover') return undefined;
+  // The alarm must be sent within five minutes (invariant 17), so the next run must come soon.
+  const [before, last] = state.recentRuns.slice(-2);
+  if (before === undefined || last === undefined || last - before > FREQUENT_RUNS_MS) return undefined;
   if (operation !== undefined) return hasRequestedStart(operation) ? 'start' : 'stop';
   // The polls after a start that has worked decide whether it has helped.
   const { restartedAt = null, streak } = getOwn(state.containers, guest) ?? {};
