@@ -26,6 +26,12 @@ export function returnedNodeGate({
   if (view === undefined || entry === undefined || !apiResponds(view, entry.copy.node)) return null;
   const { copy, movedTo } = entry;
   const evidence = `${copy.node} is back online, but ${strandedText(entry)}`;
+  if (movedTo?.onboot === null)
+    return fail(
+      'lineage',
+      `${copy.node} is back online, but ${movedTo.node} has the config of ${guestLabel(copy)}, and its tasks are unread or running`,
+      `check the task logs of ${copy.node} and ${movedTo.node}`,
+    );
   if (movedTo !== null) {
     const steps = chained([returnConfigStep(view, copy, movedTo.node), guestStep(copy, 'start')]);
     return fail('lineage', evidence, advice`${toRun(onNode(copy.node, steps))}, which loses nothing`);

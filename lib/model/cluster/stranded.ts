@@ -7,7 +7,10 @@ import { Copy } from '../decision.ts';
 export const StrandedCopy = z.object({
   /** On the node where it last ran. */
   copy: Copy,
-  /** The node that has its config now, and has not run it; null: the config is deleted. `onboot` null: not read. */
+  /**
+   * The node that has its config now, and has not run it; null: the config is deleted. `onboot` null: a read has
+   * failed or a task is running, so the guest may have been migrated or started.
+   */
   movedTo: z.object({ node: z.string(), onboot: z.boolean().nullable() }).nullable(),
 });
 export type StrandedCopy = Immutable<z.infer<typeof StrandedCopy>>;

@@ -76,8 +76,15 @@ async function readStranded(
 ): Promise<StrandedCopy | null> {
   const { copy } = suspect;
   const [listed] = guestsAt(view, copy.vmid);
-  if (listed?.node === copy.node || (await hasLeftSinceReturn(view, suspect, deps))) return null;
-  if (listed !== undefined) return readMoved(view, suspect, listed, deps);
+  if (listed?.node === copy.node) return null;
+  const hasLeft = await hasLeftSinceReturn(view, suspect, deps);
+  if (hasLeft === true) return null;
+  if (listed !== undefined) {
+    const moved = await readMoved(view, suspect, listed, deps);
+    return moved !== null && hasLeft === undefined
+      ? { copy, movedTo: { node: listed.node, onboot: null } }
+      : moved;
+  }
   const outdated = findOutdatedEntries(view, {
     ...known,
     observation: { clusters: { [view.cluster]: view } },
@@ -85,13 +92,20 @@ async function readStranded(
   return outdated.some((entry) => isSameVmid(entry.copy, copy)) ? null : { copy, movedTo: null };
 }
 
-/** Whether the node has returned unseen, and an operator has then migrated or deleted the guest in the regular way. */
-async function hasLeftSinceReturn(view: ClusterView, suspect: Suspect, deps: ViewDeps): Promise<boolean> {
+/**
+ * Whether the node has returned unseen, and an operator has then migrated or deleted the guest in the regular way.
+ * Undefined: its tasks could not be read.
+ */
+async function hasLeftSinceReturn(
+  view: ClusterView,
+  suspect: Suspect,
+  deps: ViewDeps,
+): Promise<boolean | undefined> {
   const { node } = suspect.copy;
   const tasks = apiResponds(view, node) ? await tasksSinceOutage(node, suspect, deps) : [];
   const isRemoval = (task: TaskListEntry): boolean =>
     task.type.endsWith('migrate') || isTask(task, 'destroy');
-  return tasks?.some((task) => isRemoval(task) && isSuccessStatus(task.exitstatus)) === true;
+  return tasks?.some((task) => isRemoval(task) && isSuccessStatus(task.exitstatus));
 }
 
 /** Null: the guest on the other node is another one, or may have disks and newer data there. */

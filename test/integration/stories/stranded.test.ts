@@ -296,3 +296,16 @@ test('a copy whose config was deleted during the outage can be forgotten, but no
     'run status',
     'expect said /CT 101 on pve1/',
   ]));
+
+for (const node of ['pve1', 'pve2'])
+  test(`no config is moved back while the tasks of ${node} cannot be read`, () =>
+    playHome({}, [
+      ...OUTAGE,
+      moveConfig('pve1', 'pve2'),
+      'cron',
+      `always /GET .nodes.${node}.tasks/ answers 500 unreadable`,
+      'revive pve1',
+      'cron 12',
+      'expect mail /task logs of pve1 and pve2/',
+      'expect 0 mails of /`mv /',
+    ]));
