@@ -78,3 +78,20 @@ test('after a failed restore, the copy runs again, and has never been without it
     text,
   );
 });
+
+test('a saved plan outlasts the writes of its guest, but deletes no archive that it has not named', async (t) => {
+  const { home } = await returned(t, 14);
+  const planned = async (): Promise<string> => {
+    const { text } = await home.type('failback cloud --dry-run');
+    return `failback cloud --plan ${/--plan\s+(\w+)/.exec(text)?.[1] ?? assert.fail(text)}`;
+  };
+  const withSpace = await planned();
+  home.otherData += 10;
+  await home.steps('wait 1m');
+  assert.match(await refused(home, withSpace), /is stale/);
+  const withDeletion = await planned();
+  home.grow({ ...cloud(5.01, 40), vmid: 1_000_101 });
+  await home.steps('wait 1m');
+  const { text } = await home.type(withDeletion);
+  assert.equal(placeOf(home), 'pve1/101', text);
+});
