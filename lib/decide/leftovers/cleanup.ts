@@ -19,7 +19,7 @@ import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Situation } from '../../model/situation.ts';
 import { proxwarden } from '../../model/steps/actions.ts';
 import { guestStep, onNode, shellStep, toRun } from '../../model/steps/steps.ts';
-import { advice, textOf } from '../../util/advice.ts';
+import { advice, textOf, type Advice } from '../../util/advice.ts';
 import { configText } from '../../util/text.ts';
 import { DAY_MS, formatDuration, formatSpan, formatUntil } from '../../util/units.ts';
 import { hasReserve, nextArchiveRefusal } from '../backups/archive-space.ts';
@@ -248,6 +248,15 @@ export function haEntryObstacle(
  * Why a superseded copy may be neither deleted nor replaced; null: its node's current report shows that it is unused.
  */
 export function whyNotRemovable(input: LeftoverInput, old: Copy): string | null {
+  const found = removalObstacle(input, old);
+  return found === null || typeof found === 'string' ? found : textOf(advice`${found.why}; ${found.fix}`);
+}
+
+/** Like `whyNotRemovable`, but a step that removes the obstacle stays apart from the reason. */
+export function removalObstacle(
+  input: LeftoverInput,
+  old: Copy,
+): string | { readonly why: string; readonly fix: Advice } | null {
   const { copies, observation, inventory, state, now } = input;
   const detail = detailOfCopy(observation, old);
   const view = observation.clusters[old.cluster];
@@ -262,10 +271,13 @@ export function whyNotRemovable(input: LeftoverInput, old: Copy): string | null 
   // A job may back up the stopped copy every few minutes. Whatever removes the copy waits for that backup.
   const backupLock = view.backupLocks?.find(({ vmid }) => vmid === old.vmid);
   if (detail.lock !== null && backupLock?.cut === true)
-    return `an interrupted backup has locked it; run ${textOf(onNode(old.node, guestStep(old, 'unlock')))}`;
+    return {
+      why: 'an interrupted backup has locked it',
+      fix: toRun(onNode(old.node, guestStep(old, 'unlock'))),
+    };
   if (detail.lock !== null && backupLock === undefined) return `it is locked (${detail.lock})`;
   if (detail.protection)
-    return `it is protected; run ${textOf(onNode(old.node, guestStep(old, 'set', '--protection 0')))}`;
+    return { why: 'it is protected', fix: toRun(onNode(old.node, guestStep(old, 'set', '--protection 0'))) };
   if (detail.template) return 'it is a template';
   return whyOwnershipUnproven(input, old, detail) ?? sharedDiskProblem(input, old);
 }
