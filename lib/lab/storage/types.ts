@@ -11,6 +11,13 @@ export function isThick({ type, sparse }: StorageSpec, volid: string): boolean {
   return type === 'lvm' || (type === 'zfspool' && sparse !== true && !isSubvolume(volid));
 }
 
+/** The share of its size that the ext4 of a container's volume takes of a thin pool, without any files. */
+export const EXT4_SHARE = 0.025;
+
+export function overheadOf({ type }: StorageSpec, sizeMiB: number): { readonly overheadMiB?: number } {
+  return type === 'lvmthin' ? { overheadMiB: sizeMiB * EXT4_SHARE } : {};
+}
+
 /** Whether a container's volume is a dataset or directory, and not an image with its own file system. */
 export function isSubvolume(volid: string): boolean {
   return /[:/]subvol-/.test(volid);

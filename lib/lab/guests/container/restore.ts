@@ -3,7 +3,7 @@ import { hasRelease } from '../../release.ts';
 import { configCommand, pbsTrouble } from '../../storage/pbs.ts';
 import { withLocks } from '../../storage/snapshot-locks.ts';
 import { VOLUME_GROUP, type Disk, type DiskContent } from '../../storage/storage.ts';
-import { isDirectory, isPbs, isSubvolume } from '../../storage/types.ts';
+import { isDirectory, isPbs, isSubvolume, overheadOf } from '../../storage/types.ts';
 import { TaskFailure } from '../../tasks.ts';
 import type { Worker } from '../../tasks.ts';
 import type { World } from '../../world.ts';
@@ -201,7 +201,7 @@ function makeDisk(
     vmid,
     sizeMiB: kib / 1024,
     ctime: core.seconds(),
-    ...(storage.type === 'lvmthin' ? { overheadMiB: mib * 0.025 } : {}),
+    ...overheadOf(storage, mib),
     content,
   };
   storages.addDisk(disk);

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Archive } from '../../../../lib/lab/storage/storage.ts';
+import { overheadOf } from '../../../../lib/lab/storage/types.ts';
 import { DAY_MS } from '../../../../lib/util/units.ts';
 import { nodeHome, PHONE, type Replies } from '../../../integration/cli/init-node-stage.ts';
 import { runJobCommands, uninstall } from '../../../integration/cli/owner-acts.ts';
@@ -50,8 +51,11 @@ export class Home {
       onReceived?.(message);
       this.#record(message.title, message.message);
     };
-    // A disk is fullest when a backup ends, or a copy arrives.
     const { storages } = stage.lab;
+    // The lab gives the overhead of ext4 only to restored containers, but an overwritten original frees it too.
+    for (const { vmid, node, disk } of layout.guests.filter(({ kind }) => kind === 'ct'))
+      Object.assign(this.#diskOf(vmid), overheadOf(storages.demand(poolOf(layout), node), mib(disk)));
+    // A disk is fullest when a backup ends, or a copy arrives.
     const { partialArchives } = storages;
     const [endBackup, addArchive] = [
       partialArchives.delete.bind(partialArchives),

@@ -1,5 +1,6 @@
 /** Draws a home: its nodes with the installer's disks, its guests, and where its backups go. All sizes are GiB. */
 
+import { EXT4_SHARE } from '../../../../lib/lab/storage/types.ts';
 import { sum } from '../../../../lib/util/lists.ts';
 import { numbers } from '../../../numbers.ts';
 
@@ -16,6 +17,8 @@ export const SYSTEM_USED = 8;
 export const DATA_DISK = 900;
 /** In the lab, an archive has this share of its guest's data. */
 export const ARCHIVE_SHARE = 0.6;
+/** What a restore must be expected to leave free. */
+export const POOL_RESERVE = 3;
 const SHARED_SIZE = 8000;
 
 export interface Node {
@@ -110,7 +113,7 @@ export function drawLayout(seed: number): Layout {
   const sometimes = <T>(value: T): T | undefined => (random() < 0.5 ? value : undefined);
   const anyGuest = (): string => oneOf(first, ...guests.slice(1)).name;
   const containers = guests.filter(({ kind }) => kind === 'ct');
-  return {
+  return withinPools({
     nodes,
     isZfs: oneOf(false, false, true),
     backupsOn: oneOf('local', 'local', 'local', 'data', 'nas', 'pbs'),
@@ -129,7 +132,23 @@ export function drawLayout(seed: number): Layout {
       hanging: sometimes(anyGuest()),
       changedMode: sometimes({ name: anyGuest(), mode: oneOf<'observe' | 'off'>('observe', 'off') }),
     },
-  };
+  });
+}
+
+/** Gives a node's containers smaller disks if their empty file systems would fill its thin pool. The data stays. */
+function withinPools(layout: Layout): Layout {
+  const { nodes, isZfs, guests, added, grown } = layout;
+  const atMost = (guest: Guest): number => (guest.vmid === grown.vmid ? grown : guest).used;
+  const taken = (guest: Guest): number => atMost(guest) + (guest.kind === 'ct' ? guest.disk * EXT4_SHARE : 0);
+  const full = nodes.filter(
+    ({ name, pool }) =>
+      !isZfs && sum([...guests, added].filter(({ node }) => node === name).map(taken)) > pool - POOL_RESERVE,
+  );
+  const fitted = (guest: Guest): Guest =>
+    guest.kind === 'ct' && full.some(({ name }) => name === guest.node)
+      ? { ...guest, disk: Math.min(guest.disk, Math.ceil(2 * atMost(guest))) }
+      : guest;
+  return { ...layout, guests: guests.map(fitted), grown: fitted(grown) };
 }
 
 export function titleOf({ nodes, isZfs, guests, backupsOn, jobKeeps }: Layout): string {

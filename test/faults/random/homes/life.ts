@@ -7,7 +7,7 @@ import { setInInventory } from '../../../integration/cli/owner-acts.ts';
 import { Backups } from './backups.ts';
 import { physicallyFitting, reserveOf } from './capacity.ts';
 import type { Home } from './home.ts';
-import { poolOf, type Guest } from './layout.ts';
+import { POOL_RESERVE, poolOf, type Guest } from './layout.ts';
 
 const Prediction = z.object({ container: z.string(), outcome: z.string(), commands: z.array(z.string()) });
 const Audit = z.object({
@@ -19,8 +19,8 @@ const Jobs = z.object({ data: z.array(z.record(z.string(), z.unknown())) });
 /** The last summary of `init`, and what follows it. */
 const READY = /.*\b(\d+) of \d+ guests? (?:is|are) ready(.*)/;
 
-/** The GiB that a restore must be expected to leave free, and those at which it is stopped. */
-const [POOL_RESERVE, POOL_STOP] = [3, 2];
+/** The free GiB at which a restore is stopped. */
+const POOL_STOP = 2;
 
 export interface Result {
   readonly faults: readonly string[];
