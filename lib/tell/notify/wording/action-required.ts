@@ -120,7 +120,7 @@ export function withWaysBack(
   needs: readonly RequiredAction[],
   { containers }: State,
   ways: Iterable<readonly [guest: string, advice: Advice]>,
-  only?: ReadonlySet<string>,
+  { only, now }: { readonly only: ReadonlySet<string> | undefined; readonly now: number },
 ): RequiredAction[] {
   const selected = [...ways].filter(([name]) => only?.has(name) ?? true);
   const own = selected.map(([container, next]): RequiredAction => {
@@ -128,7 +128,7 @@ export function withWaysBack(
     const need = needs.find((each) => each.container === container);
     const text = verdict?.reason ?? '';
     return {
-      since: current?.since ?? 0,
+      since: current?.since ?? now,
       container,
       title: `${container} requires action`,
       text,
