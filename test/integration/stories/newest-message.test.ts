@@ -89,6 +89,13 @@ test('the alarm of a blocked guest has its step, while the other guests of its n
   assert.deepEqual(player.faults, []);
 });
 
+test('the alert about a cluster that is out of sight names the guest whose failover waits for it', async () => {
+  const player = new Player(storyOf(109));
+  await player.play();
+  assert.ok(player.recorder.transcript.messages.some(({ title }) => title === 'web is still down'));
+  assert.deepEqual(player.faults, []);
+});
+
 test('a guest that starts again on its returned node has one all-clear, with the return', async () => {
   const player = new Player(storyOf(2107));
   await player.play();

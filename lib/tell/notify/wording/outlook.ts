@@ -8,6 +8,7 @@ import { nodeKey } from '../../../model/cluster/node-key.ts';
 import type { Decision, Gate } from '../../../model/decision.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import { mayOnlyRestart } from '../../../model/inventory/consent.ts';
+import { hasRequestedStart } from '../../../model/phase.ts';
 import { storedDecision } from '../../../model/state/told.ts';
 import { advice, joinAdvice } from '../../../util/advice.ts';
 import { getOwn } from '../../../util/lists.ts';
@@ -25,9 +26,22 @@ export function withOutlook(notice: Notice, progress: Progress): Notice {
     withRecovery,
     withSkippedGuests,
     withFailingGuests,
+    withStalledFailovers,
     withLaterFailures,
   ];
   return rules.reduce((each, rule) => rule(each, progress), notice);
+}
+
+/** A guest whose failover waits for a cluster that is out of sight is known to be down, which the title must say. */
+function withStalledFailovers(notice: Notice, { running }: Progress): Notice {
+  const { about, title, text } = notice;
+  if (about?.kind !== 'sight' || about.state !== undefined) return notice;
+  const guests = running.flatMap((op) =>
+    op.kind === 'failover' && op.action?.sourceAlive === false && !hasRequestedStart(op) ? op.container : [],
+  );
+  return guests.length === 0
+    ? notice
+    : { ...notice, ...worded(null, { kind: 'still-down', guests }), text: `${title}; ${text}` };
 }
 
 /** An alert about a cluster is repeated for a guest that was healthy after it began, and then names that guest. */
