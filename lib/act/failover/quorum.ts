@@ -23,9 +23,13 @@ export async function pauseWithoutQuorum(
   const lost = failure instanceof NoQuorumError ? failure : await lostQuorum(context, action.from.cluster);
   if (lost !== null)
     throw new DeferredError(`${op.container}: ${op.id} is waiting for quorum: ${messageOf(lost)}`, {
-      hint: advice`${lost.isUnknown ? 'check the load of the nodes' : 'bring the failed nodes back online'}; the next ${proxwarden('check-and-failover')} with quorum resumes it`,
+      hint: advice`${quorumRemedy(lost)}; the next ${proxwarden('check-and-failover')} with quorum resumes it`,
       cause: lost,
     });
+}
+
+export function quorumRemedy({ isUnknown }: NoQuorumError): string {
+  return isUnknown ? 'check the load of the nodes' : 'bring the failed nodes back online';
 }
 
 /**

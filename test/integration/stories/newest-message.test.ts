@@ -94,6 +94,11 @@ test('the alert about a cluster that is out of sight names the guest whose failo
   await player.play();
   assert.ok(player.recorder.transcript.messages.some(({ title }) => title === 'web is still down'));
   assert.deepEqual(player.faults, []);
+  assert.ok(
+    player.recorder.transcript.messages.every(
+      ({ sent }) => !sent.includes('`proxwarden check-and-failover`'),
+    ),
+  );
 });
 
 test('a guest that starts again on its returned node has one all-clear, with the return', async () => {
