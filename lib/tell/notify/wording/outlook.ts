@@ -104,7 +104,8 @@ function withSkippedGuests(notice: Notice, { state: { containers, silent }, gues
   return { ...notice, next: joinAdvice([notice.next ?? [], step].flat(), '; ') };
 }
 
-function withRecovery(notice: Notice, { state, running, decisions, guests = {} }: Progress): Notice {
+function withRecovery(notice: Notice, progress: Progress): Notice {
+  const { state, running, decisions } = progress;
   const { about, container, topic } = notice;
   if (about === undefined) return notice;
   const adding = (facts: AnyFacts): Notice => ({ ...notice, about: withFacts(about, facts) });
@@ -130,14 +131,7 @@ function withRecovery(notice: Notice, { state, running, decisions, guests = {} }
   if (op?.kind === 'failover' || arrivals.has(container))
     return adding({ ...ofNode, recovery: 'failover', dueAt: arrivals.get(container) });
   if (op?.kind === 'restart' || op?.kind === 'start') return adding({ recovery: 'restart' });
-  // An alarm that has waited for a restart may find the failures being counted anew.
-  const failover = getOwn(guests, container)?.failover;
-  const isTried =
-    failover !== undefined &&
-    mayOnlyRestart(failover) &&
-    getOwn(state.containers, container)?.restartedAt != null;
-  if (isTried && storedDecision(state.told, container)?.kind !== 'blocked')
-    return adding({ recovery: 'tried' });
+  if (isCountedAnew(container, progress)) return adding({ recovery: 'tried' });
   if (decision === undefined || !isStored(decision, state)) return notice;
   const stop = stoppingGate(decision);
   if (decision.kind === 'blocked') return withObstacle(notice, stop, state);
@@ -149,6 +143,17 @@ function withRecovery(notice: Notice, { state, running, decisions, guests = {} }
   return ends.includes(undefined)
     ? { ...adding({ ...ofNode, recovery: 'wait' }), text: `${stop.evidence}; ${notice.text}` }
     : adding({ ...ofNode, recovery: 'wait', dueAt: latest(...ends) });
+}
+
+/** An alarm that has waited for a restart may find the failures being counted anew. */
+function isCountedAnew(guest: string, { state, guests = {} }: Progress): boolean {
+  const failover = getOwn(guests, guest)?.failover;
+  return (
+    failover !== undefined &&
+    mayOnlyRestart(failover) &&
+    getOwn(state.containers, guest)?.restartedAt != null &&
+    storedDecision(state.told, guest)?.kind !== 'blocked'
+  );
 }
 
 /** With rare runs, an alarm does not wait for the condition that has its step. */
