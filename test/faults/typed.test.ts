@@ -128,6 +128,8 @@ async function typed({ scenario: name, text }: Advice): Promise<string> {
     // Where the advice says to remove the cause first, or to wait until it is gone, the operator does.
     if (/check the load|and `proxwarden unpause`|once \S+ responds, run `proxwarden failback/.test(real))
       await carryOut(stage, 'no faults');
+    if (name === 'unique-volume-shared' && real.includes('→ once that is fixed'))
+      await carryOut(stage, 'api PUT /nodes/pve1/lxc/105/config delete=mp0');
     // A node that misreads every archive can restore nothing, whereas this advice is about one bad archive.
     if (name === 'failback-archive-fails' && real.includes('→ repeat the failback'))
       await carryOut(stage, 'pve1 reads archives rightly');
