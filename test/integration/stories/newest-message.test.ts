@@ -105,8 +105,10 @@ test('a guest that starts again on its returned node has one all-clear, with the
   const player = new Player(storyOf(2107));
   await player.play();
   const { transcript } = player.recorder;
-  const allClears = transcript.messages.filter(({ sent }) => /\bweb is up\b/.test(sent));
+  const allClears = transcript.messages.filter(({ title, sent }) =>
+    /\bweb is up\b/.test(`${title}\n${sent}`),
+  );
   assert.equal(allClears.length, 1);
-  assert.match(allClears[0]?.sent ?? '', /pve1 is back online/);
+  assert.match(allClears[0]?.title ?? '', /pve1 is back online/);
   assert.deepEqual([...player.faults, ...faultsOf(noiseOf(transcript))], []);
 });
