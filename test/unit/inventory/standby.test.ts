@@ -49,6 +49,8 @@ test('an impossible standby setting is reported at its location', (t) => {
       /a standby is not supported with failover.identity: same-vmid.*write standby: off/,
     ],
     ['standby: { node: pve2, maxDailyWrites: 50GB }', /maxDailyWrites {2}must be a size in MiB, GiB or TiB/],
+    ['standby: { nod: pve2 }', /standby\.nod {2}is an unknown key/],
+    ['cleanup: 1d', /cleanup {2}must be never, or at least 7d/],
     ['standby: true', /standby {2}must be off or a mapping {2}write standby: \{ node: pve2 \}/],
   ];
   for (const [own, message] of wrong) {
