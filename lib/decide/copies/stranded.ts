@@ -72,9 +72,7 @@ export function isMovedConfigBlocked(view: ClusterView, { copy, movedTo }: Stran
 
 export function strandedText({ copy, movedTo }: StrandedCopy): string {
   const what = `the config of ${guestLabel(copy)}`;
-  return movedTo === null
-    ? `${what} was deleted during the outage of ${copy.node}`
-    : `${what} was moved to ${movedTo.node} without its disks`;
+  return `${what} was ${movedTo === null ? 'deleted' : `moved to ${movedTo.node}`} during the outage of ${copy.node}`;
 }
 
 /** Reunites a moved config with its disks. The directory of a removed node may be gone. */

@@ -1,5 +1,7 @@
 /** Tests outages in which the owner deletes or moves the failed node's configs, or leaves the cluster, before any failover. */
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { configPath, type GuestKind } from '../../../lib/model/cluster/guest-kind.ts';
 import { AUTOMATIC, KINDS, playHome, type Home, type StoryStep } from '../../support/harness/one-guest.ts';
@@ -309,3 +311,18 @@ for (const node of ['pve1', 'pve2'])
       'expect mail /task logs of pve1 and pve2/',
       'expect 0 mails of /`mv /',
     ]));
+
+test('with same-vmid, a guest whose config was deleted is failed over once it may get a new vmid', () =>
+  playHome({ failover: 'identity: same-vmid', more: 'shell: { ssh: { user: root } }' }, [
+    ...OUTAGE,
+    'pvecm delnode pve1',
+    deleteConfigs(),
+    'cron 3',
+    (stage) => {
+      const text = readFileSync(join(stage.folder, 'inventory', 'home.yaml'), 'utf8');
+      stage.inventory(text.replace('same-vmid', 'new-vmid'));
+    },
+    'cron',
+    ...FAILOVER,
+    'expect running web on pve2',
+  ]));
