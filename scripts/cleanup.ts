@@ -31,7 +31,7 @@ export const cleanup = defineCommand({
       .option('backups', {
         type: 'boolean',
         default: false,
-        describe: 'also delete the backups that ProxWarden made of failover copies that no longer exist',
+        describe: "also delete ProxWarden's archives of deleted copies that no job prunes",
       })
       .option('accept-loss', {
         type: 'string',

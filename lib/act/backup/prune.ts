@@ -63,6 +63,12 @@ export async function pruneNow(
       run: (own, record) => removeBackup(own, record, found, volid),
     })),
   });
+  if (context.state.read().containers[guest.name]?.leftBackups !== undefined)
+    await context.state.update(({ containers }) => {
+      const record = containers[guest.name];
+      const left = record?.leftBackups?.filter((volid) => !result.removed.includes(volid)) ?? [];
+      if (record !== undefined) record.leftBackups = left.length === 0 ? undefined : left;
+    });
   for (const server of new Set(result.removed.filter(isPbsSnapshot).map(storageOf))) {
     const text = `${server} frees the space at its first garbage collection after 24 hours`;
     context.reporter.report({ kind: 'note', level: 'info', container: guest.name, text });

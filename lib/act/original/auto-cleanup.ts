@@ -1,7 +1,8 @@
 /** For `cleanup: 7d`: automatically removes older copies without unique data (decide/leftovers/unique-data.ts). */
 
+import { nodeStoragesOf } from '../../decide/backups/keepers.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
-import { copyName } from '../../decide/copies/names.ts';
+import { copyKey, copyName } from '../../decide/copies/names.ts';
 import { staysStopped } from '../../decide/copies/old-copies.ts';
 import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
@@ -15,6 +16,8 @@ import { toRun } from '../../model/steps/steps.ts';
 import { advice } from '../../util/advice.ts';
 import { LockedError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { DAY_MS, formatSize } from '../../util/units.ts';
+import { backupsOfDeletedCopies, recordLeftBackups } from '../backup/left-backups.ts';
+import { listGuestBackups } from '../backup/list.ts';
 import type { ActContext } from '../operation/context.ts';
 import { deleteSupersededCopies, observeForCleanup, planCleanup } from './cleanup.ts';
 import { recordDueHandovers } from './record-handovers.ts';
@@ -59,14 +62,28 @@ export async function removeRedundantCopies(
   });
   try {
     const terms = { afterMs: due.cleanupMs ?? undefined, accepts: () => false };
-    const plan = await planCleanup(context, await observeForCleanup(context, due), terms);
+    const seen = await observeForCleanup(context, due);
+    const plan = await planCleanup(context, seen, terms);
     const toDelete = removableEntries(plan);
     await remindOfOldCopies(context, due, plan);
-    if (toDelete.length > 0)
-      await deleteSupersededCopies(context, due, toDelete, {
-        reason: 'automatic cleanup of old copies that contain no unique data',
-        terms,
-      });
+    if (toDelete.length === 0) return;
+    const { removed } = await deleteSupersededCopies(context, due, toDelete, {
+      reason: 'automatic cleanup of old copies that contain no unique data',
+      terms,
+    });
+    const existing = seen.copies.superseded.filter((old) => !removed.includes(copyKey(old)));
+    const found = await listGuestBackups(context, due, { all: false, own: true });
+    await recordLeftBackups(
+      context,
+      due,
+      backupsOfDeletedCopies(
+        context,
+        due,
+        found,
+        existing.map(({ vmid }) => vmid),
+      ),
+      nodeStoragesOf(due, seen.observation.clusters[due.cluster]).map(({ storage }) => storage),
+    );
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     // Another run is already cleaning up.

@@ -1,6 +1,6 @@
 /**
  * Names the backups that nothing prunes: those that a job has made of a deleted copy, and with `backup.copy` the archives
- * of a guest that is gone or unprotected, and the released archive of an original.
+ * of a guest that is gone or unprotected.
  */
 
 import { nodeStoragesOf } from '../../decide/backups/keepers.ts';
@@ -66,8 +66,9 @@ export async function leftArchiveLines({ inventory, apis, state, signal }: Sessi
       nodeStoragesOf(guest, { cluster, storages }).map(({ storage }) => storage),
     );
     const isLeft = ({ vmid, storage, notes }: BackupView): boolean => {
-      if (isKeptArchive(notes)) return true;
       const owner = copied.find((guest) => mayHaveVmid(guest, cluster, vmid));
+      // The cleanup of its guest names or deletes a released archive.
+      if (isKeptArchive(notes)) return owner === undefined || !own.includes(storage);
       const isGone = !guests.some((guest) => guest.vmid === vmid);
       // A job prunes only the guests that it backs up, so the archives of a deleted copy stay on the system disk.
       if (!own.includes(storage)) return isGone && owner !== undefined && owner.vmid !== vmid;

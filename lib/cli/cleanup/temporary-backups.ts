@@ -1,15 +1,19 @@
-/** The last part of `cleanup`: the backups that ProxWarden made of deleted copies, which no job prunes anymore. */
+/**
+ * The last part of `cleanup`: the archives that no job prunes. These are ProxWarden's backups of deleted copies, and a
+ * released archive of an original on a node's own storage.
+ */
 
+import { backupsOfDeletedCopies, recordLeftBackups } from '../../act/backup/left-backups.ts';
 import { listGuestBackups } from '../../act/backup/list.ts';
-import { planPrune, pruneNow } from '../../act/backup/prune.ts';
+import { pruneNow } from '../../act/backup/prune.ts';
+import type { PruneEntry } from '../../decide/backups/prune.ts';
+import { isKeptArchiveOf } from '../../model/copies/kept-archive.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { FailedError, InputError, messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { counted, listed } from '../../util/text.ts';
 import type { Session } from '../session.ts';
 import { printOut } from '../terminal/print.ts';
 import { askYesNo, prompterFor } from '../terminal/prompt.ts';
-
-const KEEP_NONE = { last: 0, hourly: 0, daily: 0, weekly: 0, monthly: 0, yearly: 0 };
 
 interface Args {
   readonly backups: boolean;
@@ -19,22 +23,25 @@ interface Args {
   readonly yes: readonly string[] | undefined;
 }
 
+interface Remaining {
+  /** The vmids of the old copies that remain. */
+  readonly existing: readonly number[];
+  /** The storages on which the nodes keep each other's backups. */
+  readonly ownStorages: readonly string[];
+  /** The volids of the kept archives that a dry run would have released. */
+  readonly releasing: readonly string[];
+}
+
 export interface TemporaryBackup {
   readonly volid: string;
   readonly removed: boolean;
 }
 
-/**
- * Deletes them with `--backups`, and otherwise names that command. As in `backup prune`, a backup stays if it may
- * contain unique data, or if the current copy has none. `existing`: the vmids of the old copies that remain.
- */
+/** Deletes them with `--backups`, and otherwise names that command. */
 export async function cleanUpTemporaryBackups(
   session: Session,
   guest: ProtectedGuest,
-  {
-    existing,
-    isOnKeeper,
-  }: { readonly existing: readonly number[]; readonly isOnKeeper: (volid: string) => boolean },
+  { existing, ownStorages, releasing }: Remaining,
   args: Args,
 ): Promise<TemporaryBackup[]> {
   const { name } = guest;
@@ -46,14 +53,29 @@ export async function cleanUpTemporaryBackups(
     return null;
   });
   if (found === null) return [];
-  const inUse = new Set([guest.vmid, found.current.vmid, ...existing]);
-  const entries = planPrune(session, guest, found, { keep: KEEP_NONE, all: false }).filter(
-    ({ remove, backup: { vmid } }) => remove && !inUse.has(vmid) && (args.vmid?.includes(vmid) ?? true),
+  const left = backupsOfDeletedCopies(session, guest, found, existing);
+  if (!args.dryRun) await recordLeftBackups(session, guest, left, ownStorages);
+  const isSelected = ({ backup }: PruneEntry): boolean => args.vmid?.includes(backup.vmid) ?? true;
+  const ofCopies = left.filter(
+    (entry) => isSelected(entry) && (args.backups || !ownStorages.includes(entry.backup.storage)),
   );
-  // The service deletes those on a keeper as newer ones arrive, so they need no command.
-  if (entries.every(({ backup }) => !args.backups && isOnKeeper(backup.volid))) return [];
-  const vmids = listed([...new Set(entries.map(({ backup }) => String(backup.vmid)))]);
-  const what = `${counted(entries.length, 'backup')} that ProxWarden made of the temporary vmid ${vmids}`;
+  const released = found.backups
+    .filter(({ storage, notes }) => ownStorages.includes(storage) && isKeptArchiveOf(notes, guest))
+    .filter((backup) => !backup.protected || releasing.includes(backup.volid))
+    .map((backup) => ({ backup, remove: true, why: 'released' }))
+    .filter(isSelected);
+  const entries = [...ofCopies, ...released];
+  if (entries.length === 0) return [];
+  const vmids = listed([...new Set(ofCopies.map(({ backup }) => String(backup.vmid)))]);
+  const what = listed(
+    [
+      ...(ofCopies.length === 0
+        ? []
+        : [`${counted(ofCopies.length, 'backup')} that ProxWarden made of the temporary vmid ${vmids}`]),
+      ...released.map(({ backup }) => `the released archive ${backup.volid}`),
+    ],
+    Infinity,
+  );
   let removed = false;
   if (!args.backups) print(`to delete ${what}, run \`proxwarden cleanup ${name} --backups --yes ${name}\``);
   else if (args.dryRun) print(`would delete ${what}`);

@@ -28,6 +28,13 @@ export interface CleanupRow {
   readonly why: string | null;
 }
 
+/** What happens to a released archive. */
+const FATES = {
+  pruned: 'any retention of its storage or a backup job then applies, so first recover what you need',
+  deleted: 'it is then deleted, so first recover what you need',
+  stays: 'it then stays until you delete it',
+};
+
 export function cleanupRows(plan: CleanupPlan, only: readonly number[]): CleanupRow[] {
   const toDelete = removableEntries(plan);
   const gate = plan.gates.find((g) => !g.ok);
@@ -55,7 +62,7 @@ export function cleanupText(
   plan: CleanupPlan,
   rows: readonly CleanupRow[],
   { columns, shown }: { readonly columns: number; readonly shown: CleanupPlan['gates'] },
-  archives: readonly { readonly volid: string; readonly mayBePruned: boolean }[] = [],
+  archives: readonly { readonly volid: string; readonly fate: keyof typeof FATES }[] = [],
 ): string {
   const gates = shown.map(
     ({ gate, ok, evidence, flip }) =>
@@ -101,8 +108,7 @@ export function cleanupText(
           `  deleting a copy also removes its firewall rules and permissions (${toDelete.map((r) => `/vms/${r.vmid}`).join(', ')}); its backups remain, and its vmid stays in backup and replication jobs`,
         ]),
     ...archives.map(
-      ({ volid, mayBePruned }) =>
-        `  release  ${volid}, the kept archive of the original; ${mayBePruned ? 'any retention of its storage or a backup job then applies, so first recover what you need' : 'it then stays until you delete it'}`,
+      ({ volid, fate }) => `  release  ${volid}, the kept archive of the original; ${FATES[fate]}`,
     ),
   ].join('\n');
 }

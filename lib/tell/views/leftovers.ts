@@ -5,7 +5,8 @@ import { CLEANUP_AFTER_MS } from '../../decide/leftovers/cleanup.ts';
 import type { Copy } from '../../model/decision.ts';
 import { proxwarden } from '../../model/steps/actions.ts';
 import { textOf } from '../../util/advice.ts';
-import { listed } from '../../util/text.ts';
+import { sum } from '../../util/lists.ts';
+import { counted, listed } from '../../util/text.ts';
 import { formatSpan } from '../../util/units.ts';
 
 export interface Leftovers {
@@ -13,6 +14,8 @@ export interface Leftovers {
   readonly copies: readonly Copy[];
   /** The volids of its kept archives. */
   readonly archives: readonly string[];
+  /** How many backups ProxWarden has made of its deleted copies. */
+  readonly backups: number;
   /** When its current copy took over; null: unknown. */
   readonly since: number | null;
 }
@@ -28,9 +31,12 @@ export function leftoverNotes(
     const names = left.map(({ container }) => container);
     const copies = left.flatMap((each) => each.copies.map((copy) => copyName(copy)));
     const archives = left.flatMap((each) => each.archives);
-    const waitMs = Math.max(...left.flatMap(({ since }) => since ?? [])) + CLEANUP_AFTER_MS - now;
+    const backups = sum(left.map((each) => each.backups));
+    const waiting = left.filter((each) => each.copies.length + each.archives.length > 0);
+    const waitMs = Math.max(...waiting.flatMap(({ since }) => since ?? [])) + CLEANUP_AFTER_MS - now;
     const parts = [
       ...(copies.length === 0 ? [] : [`old copies remain (${listed(copies)})`]),
+      ...(backups === 0 ? [] : [`no job prunes ${counted(backups, 'backup')} of deleted copies`]),
       ...(archives.length === 0
         ? []
         : [

@@ -180,12 +180,33 @@ test('status names one command for all that an outage has left, which waits and 
     'back up 101 on nas',
     'back up 102 on nas',
     'cron',
+    'run cleanup db --yes db',
+    'run status',
+    'expect said /no job prunes \\d backups? of deleted copies; .* run `proxwarden cleanup \\w+ \\w+ --backups`/',
     'run cleanup web db --backups --yes web,db',
     'expect exit 0',
     'expect copies web 1',
     'expect copies db 1',
     'expect 0 protected backups',
     ({ labs }) => assert.deepEqual(new Set(labs.backups().map(({ vmid }) => vmid)), new Set([101, 102])),
+    'run status',
+    'expect not said /to clean up/',
+  ]));
+
+test('after an automatic cleanup, status names the backups of the deleted copy', () =>
+  playHome({ entry: "cleanup: 7d, checks: [http: 'http://10.0.0.101/']" }, [
+    'cron',
+    'run failover web --planned --yes',
+    'cron',
+    FAILBACK,
+    'cron',
+    'wait 169h',
+    'back up 101 on nas',
+    'cron 2',
+    'expect copies web 1',
+    'run status',
+    'expect said /no job prunes \\d backups? of deleted copies; to clean up, run `proxwarden cleanup web --backups`/',
+    'run cleanup web --backups --yes web',
     'run status',
     'expect not said /to clean up/',
   ]));
