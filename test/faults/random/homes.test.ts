@@ -24,8 +24,8 @@ const results: Result[] = [];
 const drawn = new DrawnFaults();
 
 function summaryOf(some: readonly Result[]): string {
-  const total = (key: 'protected' | 'fitting' | 'guests'): number => sum(some.map((result) => result[key]));
-  return `${total('protected')} of ${total('guests')} guests are protected, and ${total('fitting')} would physically fit`;
+  const total = (key: Exclude<keyof Result, 'faults'>): number => sum(some.map((result) => result[key]));
+  return `${total('protected')} of ${total('guests')} guests are protected, and ${total('fitting')} would physically fit; init called ${total('ready')} ready; of ${total('moved')} that moved, ${total('late')} needed a second command to return, and ${total('givenUp')} lost their original`;
 }
 
 for (const seed of seeds) {

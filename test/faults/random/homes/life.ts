@@ -28,6 +28,12 @@ export interface Result {
   /** The guests that would survive their node at the end, and how many the hardware would allow. */
   readonly protected: number;
   readonly fitting: number;
+  /** The guests that the first `init` has called ready. */
+  readonly ready: number;
+  /** The guests that have left their node, those of them that one failback has not brought home, and the originals given up. */
+  readonly moved: number;
+  readonly late: number;
+  readonly givenUp: number;
 }
 
 export async function live(home: Home): Promise<Result> {
@@ -56,11 +62,12 @@ export async function live(home: Home): Promise<Result> {
     fitting: physicallyFitting({ ...layout, nodes }, life.guests),
   };
   await life.lastNights();
-  return { faults: [...life.faults], ...counts };
+  return { faults: [...life.faults], ...counts, ...life.counts };
 }
 
 class Life {
   readonly faults = new Set<string>();
+  readonly counts = { ready: 0, moved: 0, late: 0, givenUp: 0 };
   guests: readonly Guest[];
   readonly #home: Home;
   /** The guests that `init` has called ready, and whose conditions have not changed since. */
@@ -79,6 +86,7 @@ class Life {
 
   async setUp(): Promise<void> {
     await this.#notePromise(await this.#home.init(), this.guests);
+    this.counts.ready = this.#promised.length;
   }
 
   async #notePromise(text: string, guests: readonly Guest[]): Promise<void> {
@@ -204,6 +212,7 @@ class Life {
     // A refusal names the archives that can go, and each failback makes space for the next.
     for (let attempt = 0; attempt < 3 && away().length > 0; attempt += 1) {
       const { text } = await home.type(`failback --node ${failing}`);
+      if (attempt === 0) Object.assign(this.counts, { moved: moved.length, late: away().length });
       // The owner moves the other data away if a refusal asks for space on its node.
       const { node: full } = home.layout.extras?.fullPool ?? {};
       if (full !== undefined && new RegExp(`free \\S+ \\S+ on [^;]*${full}`, 'i').test(text))
@@ -211,8 +220,10 @@ class Life {
       // As a last step, the owner gives up an original that cannot be archived.
       const losses =
         attempt < 2 ? [] : text.matchAll(/`proxwarden\s+(failback\s+\S+\s+--accept-loss\s+changes:\d+)`/g);
-      for (const line of new Set([...losses].map(([, words = '']) => words.replaceAll(/\s+/g, ' '))))
+      for (const line of new Set([...losses].map(([, words = '']) => words.replaceAll(/\s+/g, ' ')))) {
+        this.counts.givenUp += 1;
         await home.type(line);
+      }
       await home.work();
       await home.obey();
     }
