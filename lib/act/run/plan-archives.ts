@@ -27,6 +27,7 @@ import type { VmidChoice } from '../copy/own-vmid.ts';
 import type { ActContext } from '../operation/context.ts';
 import type { GuestContext } from '../operation/current-copy.ts';
 import { readArchiveSpace, refuseArchive } from '../operation/reserve.ts';
+import { inRecoveryOrder } from './batch.ts';
 
 /** The name of the loss of the current copy's last backup on another node. */
 const LAST_BACKUP = 'last-backup';
@@ -37,8 +38,25 @@ interface Return {
   readonly observation: Observation;
   /** The losses that the operator has accepted; null: the move is no failback, and deletes no archive. */
   readonly accepted: readonly string[] | null;
-  /** By storage: what the guests before this one leave there. */
-  readonly claimed: Map<string, number>;
+}
+
+interface Writes extends Return {
+  readonly context: GuestContext;
+  readonly sizes: Sizes;
+  readonly peaks: readonly Peak[];
+}
+
+interface Sizes {
+  readonly copy: number;
+  readonly original: number;
+}
+
+/** By storage, in bytes. */
+interface Batch {
+  /** What all guests write there. */
+  readonly written: ReadonlyMap<string, number>;
+  /** What the guests before this one leave there, beyond what they delete. */
+  readonly left: Map<string, number>;
 }
 
 /** What a storage takes before the guest is back, and then for its first backup. */
@@ -55,23 +73,49 @@ export async function withArchivesPlanned(
   observation: Observation,
   consentOf: ((guest: ProtectedGuest) => VmidChoice) | undefined,
 ): Promise<Decision[]> {
-  const [planned, claimed] = [[...decisions], new Map<string, number>()];
-  for (const [index, decision] of decisions.entries()) {
-    const [{ action }, guest] = [decision, context.inventory.guests[decision.container]];
-    if (action?.ownVmid === undefined || action.volid !== null || guest === undefined) continue;
+  const planned = new Map<Decision, Decision>();
+  const orRefuse = (decision: Decision, error: unknown): void => {
+    rethrowUnlessStepFailed(error, context.signal);
+    const text = `cannot plan the space for its archives (${messageOf(error)})`;
+    planned.set(
+      decision,
+      refusal(decision, { text, next: error.hint ?? advice`run ${proxwarden('doctor')}` }),
+    );
+  };
+  const moves = new Map<Decision, Writes>();
+  const written = new Map<string, number>();
+  for (const { guest, decision } of inRecoveryOrder(context, decisions)) {
+    const { action } = decision;
+    if (action?.ownVmid === undefined || action.volid !== null) continue;
     const choice = consentOf?.(guest);
     const named = choice === 'keep-original' ? [] : (choice?.acceptedLosses ?? []);
     const accepted = consentOf === undefined ? null : named;
-    const move = { action, own: action.ownVmid, observation, accepted, claimed };
+    const move = { context: { ...context, guest }, action, own: action.ownVmid, observation, accepted };
     try {
-      planned[index] = await withPlan({ ...context, guest }, decision, move);
+      const sizes = await archiveSizes(move.context, move);
+      const peaks = peaksOf(move, sizes);
+      moves.set(decision, { ...move, sizes, peaks });
+      for (const peak of peaks) written.set(peak.storage, (written.get(peak.storage) ?? 0) + bytesOf(peak));
     } catch (error) {
-      rethrowUnlessStepFailed(error, context.signal);
-      const text = `cannot plan the space for its archives (${messageOf(error)})`;
-      planned[index] = refusal(decision, { text, next: error.hint ?? advice`run ${proxwarden('doctor')}` });
+      orRefuse(decision, error);
     }
   }
-  return planned;
+  const batch = { written, left: new Map<string, number>() };
+  for (const [decision, move] of moves)
+    try {
+      planned.set(decision, await withPlan(decision, move, batch));
+    } catch (error) {
+      orRefuse(decision, error);
+    }
+  return decisions.map((decision) => planned.get(decision) ?? decision);
+}
+
+function bytesOf({ archives, afterwards }: Peak): number {
+  return sum(archives) + afterwards;
+}
+
+function sizeOf(some: readonly Superseded[]): number {
+  return sum(some.map(({ backup }) => backup.size));
 }
 
 function refusal(decision: Decision, { text, next }: SpaceRefusal): Decision {
@@ -80,22 +124,20 @@ function refusal(decision: Decision, { text, next }: SpaceRefusal): Decision {
   return stopAt(decision, 'blocked', gate, gates);
 }
 
-async function withPlan(context: GuestContext, decision: Decision, move: Return): Promise<Decision> {
+async function withPlan(decision: Decision, move: Writes, batch: Batch): Promise<Decision> {
+  const { context, action, own, observation, sizes, peaks } = move;
   const { guest } = context;
-  const { action, own, observation, claimed } = move;
   const view = observation.clusters[guest.cluster];
-  const sizes = await archiveSizes(context, move);
   const storages = nodeStoragesOf(guest, view);
-  const peaks = peaksOf(move, sizes);
   const isOwn = (peak: Peak): boolean => storages.some(({ storage }) => storage === peak.storage);
   const mayDelete = move.accepted !== null && decision.verdict.kind === 'healthy';
-  const supersedes: SupersededArchive[] = [];
+  const rooms = new Map<string, Room>();
   for (const peak of peaks) {
     const found = isOwn(peak)
-      ? await planOnNode(context, move, peak, mayDelete ? storages : [])
-      : planOnShare(move, peak);
-    if (Array.isArray(found)) {
-      supersedes.push(...found);
+      ? await planOnNode(move, peak, batch, mayDelete ? storages : [])
+      : planOnShare(move, peak, batch);
+    if ('deleted' in found) {
+      rooms.set(peak.storage, found);
       continue;
     }
     const { over, archive } = own;
@@ -108,9 +150,10 @@ async function withPlan(context: GuestContext, decision: Decision, move: Return)
           ];
     return refusal(decision, { ...found, next: joinAdvice([found.next, ...without], '; ') });
   }
+  for (const [storage, { left }] of rooms)
+    batch.left.set(storage, (batch.left.get(storage) ?? 0) + Math.max(left, 0));
   if (!peaks.some(isOwn)) return decision;
-  for (const { storage, archives, afterwards } of peaks)
-    claimed.set(storage, (claimed.get(storage) ?? 0) + sum(archives) + afterwards);
+  const supersedes = [...rooms.values()].flatMap(({ deleted }) => deleted);
   return {
     ...decision,
     why: `${decision.why}${deletionText(supersedes)}`,
@@ -122,7 +165,7 @@ async function withPlan(context: GuestContext, decision: Decision, move: Return)
 async function archiveSizes(
   context: GuestContext,
   { action: { from }, own: { over, archive }, observation }: Return,
-): Promise<{ readonly copy: number; readonly original: number }> {
+): Promise<Sizes> {
   const { guest, state } = context;
   const used = diskUsedBy(observation.clusters[from.cluster], from);
   const known = observation.backups.filter(({ cluster }) => cluster === from.cluster);
@@ -135,7 +178,7 @@ async function archiveSizes(
 
 function peaksOf(
   { action: { from, target, takes }, own, accepted }: Return,
-  { copy, original }: { readonly copy: number; readonly original: number },
+  { copy, original }: Sizes,
 ): Peak[] {
   const writer = accepted === null ? 'backup' : 'failback';
   const writes = [
@@ -156,37 +199,44 @@ function peaksOf(
   });
 }
 
+interface Room {
+  readonly deleted: readonly SupersededArchive[];
+  /** The bytes by which the storage is fuller afterwards. */
+  readonly left: number;
+}
+
 /** The gates have checked each archive by itself. A backup server stores the data that both have only once. */
-function planOnShare({ action, observation }: Return, peak: Peak): SpaceRefusal | [] {
+function planOnShare({ action, observation }: Return, peak: Peak, { left }: Batch): SpaceRefusal | Room {
   const view = observation.clusters[action.target.cluster];
   const storage = view?.storages.find((each) => each.node === peak.node && each.storage === peak.storage);
-  const [account, bytes] = [accountOf(storage), sum(peak.archives)];
-  if (account === null || !storage?.shared || storage.type === 'pbs' || peak.archives.length < 2) return [];
-  return spareFor(account, 'remote-backup') >= bytes
-    ? []
-    : spaceRefusal({ ...peak, isShared: true }, { ...account, floor: 0, bytes, isPair: true }, []);
+  const [account, bytes] = [accountOf(storage, left.get(peak.storage)), sum(peak.archives)];
+  const room = { deleted: [], left: bytesOf(peak) };
+  if (account === null || !storage?.shared || storage.type === 'pbs' || peak.archives.length < 2) return room;
+  const free = Math.max(spareFor(account, 'remote-backup'), 0);
+  return free >= bytes
+    ? room
+    : spaceRefusal({ ...peak, isShared: true }, { free, floor: 0, bytes, isPair: true }, []);
 }
 
 /**
- * The archives to delete if they are in the way, or why that would not be enough. The list allows for growth, for the
- * guests before this one, and for the first backup at home. `storages`: those on which archives may be deleted.
+ * The archives to delete, or why that would not be enough. The list allows for growth, for the other guests, and for
+ * the first backup at home. `storages`: those on which archives may be deleted.
  */
 async function planOnNode(
-  context: GuestContext,
-  { action, accepted, claimed }: Return,
+  { context, action, accepted }: Writes,
   peak: Peak,
+  { written, left }: Batch,
   storages: readonly NodeStorage[],
-): Promise<SpaceRefusal | SupersededArchive[]> {
+): Promise<SpaceRefusal | Room> {
   const { node, storage, archives, afterwards, writer } = peak;
   const [place, bytes] = [{ node, storage }, sum(archives)];
   const needs = action.takes?.needs;
   const ample = await readArchiveSpace(context, place, { writer: 'backup', needs });
-  const wanted =
-    (bytes + afterwards) * GROWTH_FACTOR + (claimed.get(storage) ?? 0) - (ample.free - ample.floor);
-  if (wanted <= 0) return [];
-  const space = await readArchiveSpace(context, place, { writer, needs });
+  const wanted = (written.get(storage) ?? 0) * GROWTH_FACTOR - (ample.free - ample.floor);
+  if (wanted <= 0) return { deleted: [], left: bytesOf(peak) };
+  const now = await readArchiveSpace(context, place, { writer, needs });
+  const space = { ...now, free: Math.max(now.free - (left.get(storage) ?? 0), 0) };
   const here = (await listSuperseded(context, storages)).filter(({ backup }) => backup.storage === storage);
-  const sizeOf = (some: readonly Superseded[]): number => sum(some.map(({ backup }) => backup.size));
   const older = here.filter(({ isLast }) => !isLast);
   const missing = bytes - (space.free - space.floor);
   const needsLast = missing > sizeOf(older);
@@ -206,13 +256,17 @@ async function planOnNode(
       next: advice`${next}; if you accept that a failure of ${action.from.node} during the failback loses all changes since the failover, run ${step} to delete the copy's last backup on ${node} first`,
     };
   }
-  return here
-    .filter((_, index) => sizeOf(here.slice(0, index)) < wanted)
-    .map(({ backup, isLast }) => ({
+  const going = here.filter((_, index) => sizeOf(here.slice(0, index)) < wanted);
+  // The first backup then replaces the archive that was copied for the restore (make-room.ts).
+  const replaced = going.some(({ isLast }) => isLast) ? afterwards : 0;
+  return {
+    deleted: going.map(({ backup, isLast }) => ({
       volid: backup.volid,
       isProtected: backup.protected,
       ...(isLast ? { last: needsLast ? ('given-up' as const) : ('kept' as const) } : {}),
-    }));
+    })),
+    left: bytesOf(peak) - sizeOf(going) - replaced,
+  };
 }
 
 async function listSuperseded(
@@ -239,5 +293,5 @@ function deletionText(supersedes: readonly SupersededArchive[]): string {
     if (last === undefined) return volid;
     return `${volid} (${last === 'kept' ? 'once the guest is back' : "the copy's last backup on another node"})`;
   });
-  return names.length === 0 ? '' : `; if space is short, this deletes ${listed(names, Infinity)}`;
+  return names.length === 0 ? '' : `; to make room, this deletes ${listed(names, Infinity)}`;
 }

@@ -140,11 +140,11 @@ function loadOf(node: BudgetNode, all: readonly BudgetGuest[], keepers: Readonly
     retained(own.filter(({ ofJob }) => ofJob === 0)) +
     inWorstOutage(({ archive, ofJob }) => archive * (1 + (hasJobs ? ofJob : 0))) +
     largest([...own, ...kept], ({ archive, temporary }) => archive + temporary);
-  // On the way back, it has the archives of each returning guest, that of its original, and two more of one guest.
+  // On the way back, a guest's retained archives give way to that of its original and its first backup. The guest
+  // that is returning needs one more.
   const wayBack =
-    retained(own) +
-    sum(own.map(({ archive }) => archive)) +
-    largest(own, ({ archive, temporary }) => 2 * archive + temporary);
+    sum(own.map(({ keep, archive }) => Math.max(keep, 2) * archive)) +
+    largest(own, ({ archive, temporary }) => archive + temporary);
   const need = retained(kept) + Math.max(alone, wayBack);
   const restores = inWorstOutage(({ restore }) => restore);
   const stored = sum(planned.map((guest) => guest.stored[name] ?? 0));

@@ -1,4 +1,4 @@
-/** Two nodes with the installer's disks, and one guest on pve1. All sizes are GiB. */
+/** Two nodes with the installer's disks, and the guests on pve1. All sizes are GiB. */
 
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
@@ -21,11 +21,12 @@ export async function spaceHome(
   disks: readonly (keyof typeof DISKS)[],
   guest: Guest,
   { backupsOn, isZfs }: Pick<Layout, 'backupsOn' | 'isZfs'>,
+  ...others: readonly Guest[]
 ): Promise<Home> {
   const home = await Home.build(t, {
     nodes: disks.map((gb, index) => ({ name: `pve${index + 1}`, gb, ...DISKS[gb], memory: 32 })),
     isZfs,
-    guests: [guest],
+    guests: [guest, ...others],
     backupsOn,
     jobKeeps: backupsOn === 'nas' ? 2 : null,
     givesUpJob: true,
@@ -49,8 +50,8 @@ export async function outage(home: Home, meanwhile?: () => void): Promise<void> 
   await home.work();
 }
 
-export function placeOf(home: Home): string {
-  const copy = home.running('cloud');
+export function placeOf(home: Home, name = 'cloud'): string {
+  const copy = home.running(name);
   return `${copy?.node}/${copy?.vmid}`;
 }
 

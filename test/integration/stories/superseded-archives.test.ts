@@ -30,13 +30,47 @@ function hasKeptArchive(home: Home): boolean {
   return home.archivesOf('cloud').some((each) => each.protected && each.notes.includes('kept archive'));
 }
 
-test("the original's old archive gives way, and the new copy gets its first backup", async (t) => {
+test("the original's old archive gives way, even across a crash, and one cleanup deletes the rest", async (t) => {
   const { home, old } = await returned(t, 4);
+  await home.steps('after /DELETE .nodes.pve1.storage/: runner dies');
   const { text } = await home.type('failback --node pve1');
-  assert.match(text.replaceAll(/\s+/g, ' '), new RegExp(`if space is short, this deletes ${old.volid}`));
-  assert.deepEqual([placeOf(home), exists(home, old), hasKeptArchive(home)], ['pve1/101', false, true], text);
+  assert.equal(placeOf(home), 'pve2/1000101', text);
+  await home.steps('wait 2m');
   await home.work();
+  assert.match(text.replaceAll(/\s+/g, ' '), new RegExp(`to make room, this deletes ${old.volid}`));
+  assert.deepEqual([placeOf(home), exists(home, old), hasKeptArchive(home)], ['pve1/101', false, true], text);
   assert.ok(home.hasSafeBackup('cloud'), text);
+  const { text: kept } = await home.type('cleanup cloud --now --dry-run');
+  assert.match(kept, /it then stays until you delete it/);
+  const { text: cleaned } = await home.type('cleanup cloud --now --backups --yes cloud');
+  const left = home
+    .archivesOf('cloud')
+    .filter(({ vmid, notes }) => vmid !== 101 || /kept archive/.test(notes));
+  assert.deepEqual([left, home.hasSafeBackup('cloud')], [[], true], cleaned);
+  assert.doesNotMatch(cleaned, /pvesm free/);
+});
+
+test('one failback brings several guests home in the space of one, and retries a guest that lacked it', async (t) => {
+  const other = (vmid: number, name: string) => ({ ...cloud(5, 40), vmid, name });
+  const others = [other(102, 'late'), other(103, 'wiki')];
+  const home = await spaceHome(t, [256, 256], cloud(5, 40), { backupsOn: 'local', isZfs: true }, ...others);
+  // Only these two have older archives at home to give up.
+  await home.type('backup cloud wiki');
+  await outage(home);
+  await home.type('backup cloud');
+  for (const { volid, node, vmid } of home.archivesOf('late'))
+    if (node === 'pve1' && vmid === 102) {
+      home.stage.rules.pruned(volid);
+      await home.steps(`api DELETE /nodes/pve1/storage/proxwarden-pve1/content/${encodeURIComponent(volid)}`);
+    }
+  await home.steps('wait 1m');
+  home.fillPool('pve1', 1 - (RESERVE + 4) / home.usage('pve1', 'local-zfs').size);
+  await home.steps('wait 1m');
+  const { code, text } = await home.type('failback --node pve1');
+  const places = ['cloud', 'late', 'wiki'].map((name) => placeOf(home, name));
+  assert.deepEqual([code, places], [0, ['pve1/101', 'pve1/102', 'pve1/103']], text);
+  assert.match(text, /cloud will be down.*wiki will be down.*Continue\?.*late will be down.*Continue\?/);
+  assert.match(text, /the archives of cloud need the space first/);
 });
 
 test('with enough space, a failback deletes no archive', async (t) => {

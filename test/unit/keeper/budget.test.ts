@@ -23,10 +23,10 @@ test('a guest needs the space of an outage on its keeper, and that of the way ba
       ({ need }) => need,
     );
   assert.deepEqual([{}, { keep: 1 }, { temporary: 20 }, { ofJob: 3 }].map(needs), [
-    [50, 40],
-    [40, 30],
-    [70, 60],
-    [50, 70],
+    [30, 40],
+    [30, 30],
+    [50, 60],
+    [30, 70],
   ]);
 });
 
