@@ -5,8 +5,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-test('every defense in docs/dev/invariants.md names a test that exists', () => {
-  const [, defenses = ''] = readFileSync('docs/dev/invariants.md', 'utf8').split('\n## Defenses\n');
+test('every defense in the README names a test that exists', () => {
+  const defenses = readFileSync('test/integration/security/README.md', 'utf8');
   const rows = defenses.match(/^(?:- |\| (?!input |---)).*/gm) ?? [];
   assert.ok(rows.length > 25);
   const sources = readdirSync('test', { recursive: true, encoding: 'utf8' })
