@@ -74,10 +74,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assert.deepEqual(await tasksOf(stage), []);
     const done = await run(strict, '--backup', volid, '--accept-data-loss', age);
     assert.equal(done.code, 0, told(done));
-    assert.match(
-      done.stdout,
-      /^dns is running on pve2 as CT 1000101; it lacks the changes of [^;]+; its permissions, pool and job entries stay with CT 101 until the failback\n$/,
-    );
+    assert.match(done.stdout, /^dns is running on pve2 as CT 1000101; it lacks the changes of [^;]+\n$/);
   });
 
   test('a copy takes the next vmid if an unrelated guest has its own', async (t) => {
@@ -96,10 +93,7 @@ describe('storages, vmids and plans', { concurrency: 2 }, () => {
     assertRefused(by, 4, /cannot restore dns: home\/pve2: vmid 1000101 is in use by stranger on pve3/);
     const planned = await stage.run('failover', 'dns', '--planned');
     assert.equal(planned.code, 0, told(planned));
-    assert.match(
-      planned.stdout,
-      /^dns is running on pve2 as CT 2000101; its permissions, pool and job entries stay with CT 101 until the failback\n$/,
-    );
+    assert.match(planned.stdout, /^dns is running on pve2 as CT 2000101\n$/);
     // The same applies if none of the vmids in failover.vmids is free.
     const dir = stage.inventory('vmids', (yaml) =>
       yaml.replace('    priority: 1\n', '    priority: 1\n    failover: { vmids: [1000101, 2000101] }\n'),

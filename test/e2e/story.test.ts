@@ -175,10 +175,7 @@ describe("an operator's commands in sequence", () => {
     assert.match(again.stdout, new RegExp(` --plan ${id}\``), 'a second dispatch finds the same plan');
     const done = await stage.run('failover', 'dns', '--plan', id);
     assert.equal(done.code, 0, told(done));
-    assert.match(
-      done.stdout,
-      /^dns is running on pve2 as CT 1000101; it lacks the changes of [^;]+; its permissions, pool and job entries stay with CT 101 until the failback\n$/,
-    );
+    assert.match(done.stdout, /^dns is running on pve2 as CT 1000101; it lacks the changes of [^;]+\n$/);
     const repeated = await stage.run('failover', 'dns', '--plan', id);
     assert.equal(repeated.code, 4, told(repeated));
     assert.match(repeated.stderr, /^proxwarden: plan \w+ has already been executed for dns;/);

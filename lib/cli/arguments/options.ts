@@ -29,7 +29,7 @@ export function commonFlags<T>(yargs: Argv<T>) {
     .option('verbose', {
       type: 'boolean',
       default: false,
-      describe: 'also show passed preconditions and checks, and operation ids',
+      describe: 'also show passed preconditions and checks, routine steps, and operation ids',
     })
     .option('log-level', {
       choices: LOG_LEVELS,

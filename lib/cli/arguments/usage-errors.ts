@@ -49,8 +49,11 @@ type MessageRewrite = readonly [RegExp, (found: readonly string[], usage: string
 const MESSAGE_REWRITES: readonly MessageRewrite[] = [
   [/^Not enough non-option arguments/, (_, usage) => `missing argument; usage: proxwarden ${usage}`],
   [/^Too many non-option arguments/, (_, usage) => `too many arguments; usage: proxwarden ${usage}`],
-  [/^Not enough arguments following: (.+)$/, ([, name = '']) => `--${name} needs a value`],
-  [/^Missing argument values?: (.+)$/, ([, name = '']) => `--${name} needs a value`],
+  [
+    /^(?:Not enough arguments following|Missing argument values?): (.+)$/,
+    ([, name = '']) =>
+      name === 'yes' ? 'to confirm, repeat the name after the flag: --yes NAME' : `--${name} needs a value`,
+  ],
   [
     /^Arguments (\S+) and (\S+) are mutually exclusive$/,
     ([, flag = '', other = '']) => `--${flag} and --${other} cannot be combined`,

@@ -60,6 +60,13 @@ export async function withFailoverSession(
     throw new InputError(
       '--node selects all guests that are down on that node, so it cannot be combined with guest names',
     );
+  if (args.node !== undefined && args.planned === true)
+    throw new InputError(
+      '--node selects only guests that are down, so it cannot be combined with --planned',
+      {
+        hint: 'name the guests instead, as in `proxwarden failover dns web --planned`',
+      },
+    );
   if (args.node !== undefined && (args.backup ?? LATEST_BACKUP) !== LATEST_BACKUP)
     throw new InputError(
       `with --node, --backup must be ${LATEST_BACKUP}, since a backup belongs to one guest`,

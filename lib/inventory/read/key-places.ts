@@ -48,6 +48,8 @@ export function whereKeyBelongs(path: YamlPath): string | undefined {
     })
     // Another form of the same mapping has that key.
     .filter(({ shared, place }) => shared < parent.length || place.length > path.length)
+    // The options of one kind of check or target would need an entry that the file may not have.
+    .filter(({ shared, place }) => !place.slice(shared, -2).includes(ANY_ENTRY))
     .toSorted((a, b) => b.shared - a.shared || a.place.length - b.place.length);
   const [best] = places;
   const nearest = new Set(

@@ -14,11 +14,12 @@ import { table } from './tables.ts';
 
 /** A line while everything is paused; otherwise none. */
 export function pauseLines({ paused }: Pick<State, 'paused'>, now: number): string[] {
-  return paused === null
-    ? []
-    : [
-        `${pauseText(paused, now)}; no automatic action is taken until you run ${textOf(proxwarden('unpause'))}${paused.until === null ? '' : ' or the pause expires'}`,
-      ];
+  if (paused === null) return [];
+  if (paused.until !== null && paused.until <= now)
+    return [`the pause ended ${formatAgo(paused.until, now)}; automatic actions resume with the next run`];
+  return [
+    `${pauseText(paused, now)}; no automatic action is taken until you run ${textOf(proxwarden('unpause'))}${paused.until === null ? '' : ' or the pause expires'}`,
+  ];
 }
 
 export interface MaintenanceRow {

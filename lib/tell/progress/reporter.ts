@@ -11,6 +11,7 @@ import { oneLine } from '../../util/text.ts';
 import { formatStamp } from '../../util/units.ts';
 import { toJson } from '../formats/json.ts';
 import { wrapLines } from '../formats/wrap.ts';
+import { isRoutine } from './brief-steps.ts';
 import { formatEvent, SEE_ABOVE } from './format.ts';
 import { githubActionsReporter } from './github-actions.ts';
 import { logStepsReporter, OutputQueue } from './log-steps.ts';
@@ -31,7 +32,7 @@ export interface ReporterOptions {
   readonly json: boolean;
   /** The command has long steps, which Listr2 shows on a terminal. */
   readonly steps: boolean;
-  /** Omits passed preconditions and operation ids. */
+  /** Omits passed preconditions, routine steps and operation ids. */
   readonly brief?: boolean;
 }
 
@@ -40,14 +41,15 @@ const RANK = { error: 0, warn: 1, info: 2, debug: 3 } as const;
 const PROGRESS_FIRST_MS = 10_000;
 const PROGRESS_MAX_MS = 300_000;
 
-function levelOf(event: Event, json: boolean): keyof typeof RANK {
+function levelOf(event: Event, json: boolean, brief: boolean): keyof typeof RANK {
   if (event.kind === 'note') return event.level;
   if (event.kind === 'step-failed') return 'warn';
   if (event.kind === 'verdict' && event.repeats === true) return 'debug';
   // The failure count has already reported this.
   if (event.kind === 'availability' && event.down) return 'debug';
   // A skipped step, such as one without hooks, is not worth a line. Programs expect an end for every step.
-  if (event.kind === 'step-done' && event.skipped === true && !json) return 'debug';
+  if (event.kind === 'step-done' && !json && (event.skipped === true || (brief && isRoutine(event))))
+    return 'debug';
   // A wait without gates adds nothing to the preceding health and failure count.
   if (event.kind === 'decision') {
     const { kind, gates } = event.decision;
@@ -92,14 +94,14 @@ function isHiddenCount(event: Event, { shownCounts }: ReporterOptions['io']): bo
   return event.failures > (shownCounts === 'first' ? 1 : event.threshold);
 }
 
-function plainReporter({ io, clock, level, json, brief }: ReporterOptions): PlainReporter {
+function plainReporter({ io, clock, level, json, brief = false }: ReporterOptions): PlainReporter {
   const next = new Map<string, { at: number; pauseMs: number }>();
   const failed = new Map<string, string[]>();
   return {
     failed,
     report(event, now = clock.now()) {
       if (event.kind === 'step-failed') addTo(failed, event.operation, event.note);
-      if (RANK[levelOf(event, json)] > RANK[level]) return;
+      if (RANK[levelOf(event, json, brief)] > RANK[level]) return;
       if (isHiddenCount(event, io)) return;
       if (event.kind === 'step-progress') {
         const key = `${event.operation} ${event.step}`;
@@ -118,7 +120,7 @@ function plainReporter({ io, clock, level, json, brief }: ReporterOptions): Plai
         io.shownFailures?.push(...causes.map(oneLine).filter((cause) => cause !== ''));
       }
       const rest = withoutRepeats(event, failed);
-      const text = brief === true && isReportedByStep(rest) ? null : formatEvent(rest, brief);
+      const text = brief && isReportedByStep(rest) ? null : formatEvent(rest, brief);
       if (text === null) return;
       const line = redact(`${formatStamp(now)} ${text}`);
       io.err(io.tty ? wrapLines(line, io.columns, true) : line);

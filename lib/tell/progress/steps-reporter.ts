@@ -4,6 +4,7 @@ import { SLOT_WAIT_STEP } from '../../act/operation/restore-slot.ts';
 import type { Event, Reporter } from '../../model/events.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { waitText } from '../../util/waits.ts';
+import { isRoutine } from './brief-steps.ts';
 import { bar, formatEvent, operationTitle } from './format.ts';
 import { createOperationView, type OperationView, type TerminalInfo } from './operation-view.ts';
 import { after, openTaskList, type TaskList } from './task-list.ts';
@@ -89,11 +90,13 @@ export function stepsReporter({
     return failovers.has(operation) && failovers.size === 1 && queued.size === 0;
   }
 
-  function finish({ operation, step, note, skipped }: Extract<Event, { kind: 'step-done' }>): void {
+  function finish(event: Extract<Event, { kind: 'step-done' }>): void {
+    const { operation, step, note } = event;
+    const isHidden = event.skipped === true || (brief && isRoutine(event));
     const begunAt = stepBegunAt.get(operation);
     stepBegunAt.delete(operation);
     const tookMs = begunAt === undefined ? undefined : now() - begunAt;
-    drawings.get(operation)?.finish(step, { kind: skipped === true ? 'skipped' : 'done', note, tookMs });
+    drawings.get(operation)?.finish(step, { kind: isHidden ? 'skipped' : 'done', note, tookMs });
   }
 
   function report(event: Event): void {

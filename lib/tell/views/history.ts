@@ -120,8 +120,7 @@ function narrowTable(rows: readonly HistoryRow[], width: number): string {
       row.operation,
     ]),
     width,
-    // The id contains the start too.
-    ['DATA LOSS', 'STARTED', 'DOWNTIME'],
+    ['DATA LOSS', 'DOWNTIME'],
   );
   return `${text}\n${wrapLines('For details, add --operation ID.', width)}`;
 }

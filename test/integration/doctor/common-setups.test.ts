@@ -7,7 +7,7 @@ import { tried, unplugged, yaml } from './inject.ts';
 import { healthyInventory, healthyWorld, runDoctor, type DoctorSetup } from './run-doctor.ts';
 
 const FENCED = 'automatic: pve1 would be fenced';
-const UNPROVEN = 'would wait for you because there is no proof that pve1 is off';
+const UNPROVEN = 'would wait for you because only you can confirm that pve1 is off';
 
 const SETUPS: readonly (readonly [name: string, prediction: string, plant: (setup: DoctorSetup) => void])[] =
   [

@@ -42,7 +42,7 @@ pve1 fails       ct1            would wait for you because there is no proof
                                 pve2
                                 data loss: 4 h, at worst 1 d
                                 $ proxwarden failover --node pve1
-pve2 fails       ct2            would be blocked: there is no proof that pve2 is
+pve2 fails       ct2            would be blocked: nothing can prove that pve2 is
                                 off
                                 → add a fence for pve2 to the inventory (a smart
                                   plug, or \`manual\` to confirm it yourself)

@@ -164,9 +164,10 @@ test('operations of a batch are drawn in one list, the steps of each below it', 
   );
 });
 
-test('the steps of a single failover stay on the screen with their times', async () => {
+test('the steps of a single failover stay on the screen with their times, apart from the routine ones', async () => {
   const alone = BATCH.filter((event) => 'operation' in event && event.operation === 'op-1');
-  const { screen } = await draw(alone, { brief: true });
+  const proven = { ...EVENTS['step-done'], step: 'prove', note: 'the evidence' };
+  const { screen } = await draw(alone.toSpliced(-1, 0, proven), { brief: true });
   assert.deepEqual(lastFrame(screen, 'dns: failover'), [
     '✔ dns: failover',
     '  ✔ restore [1 s]: restored',

@@ -133,6 +133,7 @@ export function appliedMessage(
     isWarning: level === 'warning',
     title: `inventory commit ${shortCommit(commit)} was applied`,
     text,
+    ...(level === 'warning' ? { next: 'if you did not intend the change below, revert that commit' } : {}),
   };
 }
 

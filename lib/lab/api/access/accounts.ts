@@ -119,7 +119,7 @@ export const accountRoutes: readonly Route[] = [
 ];
 
 function permissions({ world, caller, params }: Call): unknown {
-  return world.auth.permissions(caller, params.text('userid'), params.text('path'), world.attached.pools);
+  return world.auth.permissions(caller, params.text('userid'), params.text('path'), world.attached);
 }
 
 /** Throws if the cluster's file of users and permissions is not writable. `what`: for example `create role`. */

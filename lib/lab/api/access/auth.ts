@@ -1,5 +1,6 @@
 import { getOwn } from '../../../util/lists.ts';
 import type { Core } from '../../core.ts';
+import type { Attached } from '../../guests/attached.ts';
 import { majorOf } from '../../release.ts';
 import type { TokenSpec, WorldSpec } from '../../spec.ts';
 import type { LabRequest } from '../../types.ts';
@@ -135,11 +136,13 @@ export class Auth {
     caller: Caller,
     id: string | undefined,
     path: string | undefined,
-    pools: ReadonlyMap<number, string>,
+    { acl, pools }: Pick<Attached, 'acl' | 'pools'>,
   ): unknown {
     const about =
       id === undefined ? caller : this.#caller(this.accounts.tokens.get(id) ?? { id, privileges: {} });
-    return about.permissions(this.#known, path, this.accounts.pathsOf(about.id), pools);
+    // A path is listed for everyone who has a privilege there, whoever its entry is for.
+    const paths = [...this.accounts.pathsOf(about.id), ...acl.map((entry) => entry.path)];
+    return about.permissions(this.#known, path, paths, pools);
   }
 
   /**

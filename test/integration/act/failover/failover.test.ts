@@ -502,7 +502,7 @@ test('a planned move of a stopped guest restores a stopped copy, which becomes t
   assert.equal(outcome.status, 'done', outcome.text);
   assert.match(
     outcome.text,
-    /^dns is on pve2 as CT 1000101, stopped as before; its permissions, .* stay with CT 101 until the failback$/,
+    /^dns is on pve2 as CT 1000101, stopped as before$/,
   );
   assert.deepEqual(
     bench.pve.writes.filter((w) => /^vz(start|stop|shutdown)/.test(w)),

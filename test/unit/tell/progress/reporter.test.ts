@@ -114,6 +114,28 @@ test('the default output words a start and an error as sentences', () => {
   assert.match(lines[2] ?? '', /dns: failover failed$/);
 });
 
+test('the default output has a line only for the steps that change something or warn', () => {
+  const steps = [
+    ['preflight', 'failure confirmed'],
+    ['preflight', 'warning: nas is unreachable'],
+    ['prove', 'CT 101 is off because pve1 is fenced'],
+    ['start #2', 'CT 1000101 started'],
+    ['delete pve1/101@0', 'deleted CT 101 on pve1'],
+  ] as const;
+  const shown = (options: Parameters<typeof recorder>[0]): string[] => {
+    const { reporter, lines } = recorder(options);
+    for (const [step, note] of steps) reporter.report({ ...EVENTS['step-done'], step, note });
+    return lines.map((line) => line.replace(/^.*? dns: /, ''));
+  };
+  assert.deepEqual(shown({ brief: true }), [
+    'preflight: warning: nas is unreachable',
+    'start (attempt 2): CT 1000101 started',
+    'deleted CT 101 on pve1',
+  ]);
+  for (const options of [{}, { brief: true, json: true }, { brief: true, level: 'debug' }] as const)
+    assert.equal(shown(options).length, steps.length);
+});
+
 test('the end of an operation does not repeat why its rollback failed, but keeps new information', () => {
   const { reporter, lines } = recorder();
   const failed = EVENTS['step-failed'];

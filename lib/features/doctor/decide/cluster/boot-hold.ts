@@ -72,7 +72,7 @@ function checkMissingHold(cluster: ClusterContext): DoctorFinding[] {
         'boot-hold-unverified',
         clusterSubject(cluster),
         `cannot verify the boot hold on ${listed(unverified)} because ${config.shell === null ? 'an API token cannot read its file' : 'the root shell does not respond'}. Without the boot hold, ${RISK}`,
-        'if it is not installed, print the command to paste on each node:',
+        'if you have installed it, ignore this note. Otherwise print the command to paste on each node:',
         [`${command} --print`],
       ),
     );

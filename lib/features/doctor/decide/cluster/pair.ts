@@ -88,13 +88,13 @@ function obstacles(
   const privileges = witness?.facts.privileges;
   if (privileges != null && !heldAt(privileges, `/nodes/${peer.node}`).has('Sys.AccessNetwork'))
     add(
-      `the token of the witness ${peer.node} lacks Sys.AccessNetwork`,
+      `the token of ${peer.node} lacks Sys.AccessNetwork`,
       'grant the privilege (asks for the root password):',
       proxwarden('init', [], { rights: true, cluster: peer.cluster }),
     );
   else if (check !== undefined && check.witness.result !== 'online')
     add(
-      `the witness ${peer.node} cannot reach ${node} (${check.witness.detail})`,
+      `${peer.node} cannot reach ${node} (${check.witness.detail})`,
       `allow connections from ${peer.node} to ${check.url}, without an HTTP proxy`,
     );
   const plug = plugProblem(cluster, check);

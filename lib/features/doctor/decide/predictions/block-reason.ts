@@ -15,9 +15,10 @@ export function blockReason(consequence: Consequence): string {
   const { stuck, node, cause } = consequence;
   if (cause !== undefined) return cause.text;
   if (stuck === null) return 'no action is possible';
+  const isManual = consequence.outcome === 'by-hand';
+  const unproven = `${isManual ? 'only you can confirm' : 'nothing can prove'} that ${node} is off`;
   // The last node regains quorum once an operator has dealt with the failed node.
-  if (losesQuorum(consequence) && consequence.outcome === 'by-hand')
-    return `there is no proof that ${node} is off`;
+  if (losesQuorum(consequence) && isManual) return unproven;
   if (losesQuorum(consequence))
     return `the cluster has no quorum without ${node}, so no guest can be restored`;
   if (stuck.gate === 'nodes' && !consequence.isDown)
@@ -25,7 +26,7 @@ export function blockReason(consequence: Consequence): string {
   if (stuck.gate !== 'proof') return stuck.evidence;
   return isBlockedByOlderCopy(consequence)
     ? (gateCause(stuck, 'unproven')?.summary ?? stuck.evidence)
-    : `there is no proof that ${node} is off`;
+    : unproven;
 }
 
 /** Whether an older copy on a healthy node blocks. */
