@@ -55,7 +55,8 @@ test('shows one command for all guests that need confirmation', async () => {
   assert.equal(
     auditText(found, 80),
     `If pve1 fails: all 4 guests would wait for you
-  ct1, ct4, ct5 and ct6 would wait for you: only you can confirm that pve1 is off
+  ct1, ct4, ct5 and ct6 would wait for you: only you can confirm that pve1 is
+    off
     $ proxwarden failover --node pve1
   GUEST  TARGET  DOWNTIME  DATA LOSS  MAX LOSS
   ct1    pve2    ?         4 h        ?

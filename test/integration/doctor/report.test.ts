@@ -36,7 +36,7 @@ test('the report fits 80 columns, starts with the findings, and ends with predic
   assert.equal(
     parts.slice(at('What would happen in home') + 1).join('\n\n'),
     `IF               GUEST          THEN
-pve1 fails       ct1            would wait for you because there is no proof
+pve1 fails       ct1            would wait for you because only you can confirm
                                 that pve1 is off; after your confirmation, the
                                 backup from 4 h ago (08:00) would be restored on
                                 pve2

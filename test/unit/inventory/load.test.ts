@@ -419,7 +419,7 @@ test('the keys of other programs name their equivalents', (t) => {
     ['containers: { a: { vmid: 101, checks: [{ ping: 10.0.0.1, retries: 3 }] } }', /use attempts/],
     ['containers: { a: { vmid: 101, checks: [icmp: 10.0.0.1] } }', /use ping/],
     ['guests: { a: { vmid: 101, type: vm } }', /remove it; ProxWarden detects whether/],
-    ['defaults: { type: vm }', /valid keys are/],
+    ['limits: { type: vm }', /valid keys are/],
     ['canaries: [icmp: 10.0.0.1]', /use ping/],
     ['canaries: [icmp:10.0.0.1]', /ping/],
   ] as const)

@@ -500,10 +500,7 @@ test('a planned move of a stopped guest restores a stopped copy, which becomes t
   await bench.look();
   const { op, outcome } = await bench.act(PLANNED);
   assert.equal(outcome.status, 'done', outcome.text);
-  assert.match(
-    outcome.text,
-    /^dns is on pve2 as CT 1000101, stopped as before$/,
-  );
+  assert.match(outcome.text, /^dns is on pve2 as CT 1000101, stopped as before$/);
   assert.deepEqual(
     bench.pve.writes.filter((w) => /^vz(start|stop|shutdown)/.test(w)),
     [],
