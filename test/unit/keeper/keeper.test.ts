@@ -130,7 +130,7 @@ test('storages share their space if they have the same size, or the same free sp
   );
 });
 
-test('a new storage goes on a mounted data disk, and a backup disk of one node is its storage', () => {
+test('a new storage goes on a data disk unless that has less space, and a backup disk of one node is its storage', () => {
   const definitionOf = (storage: string, path: string, mountPoint?: string): StorageDefinition => ({
     storage,
     type: 'dir',
@@ -151,4 +151,10 @@ test('a new storage goes on a mounted data disk, and a backup disk of one node i
   assert.deepEqual([path, mountPoint], ['/mnt/usb/proxwarden-pve1', '/mnt/usb']);
   assert.equal(place('pve2', 'local')?.params?.['path'], '/var/lib/vz/proxwarden-pve2');
   assert.deepEqual([place('pve1', 'usb')?.storage, place('pve1', 'usb')?.params], ['usb', null]);
+  const views = [storageOf('local'), storageOf('usb', { used: 95 * GIB })];
+  const besideFullDisk = placeOn('pve1', { ...storages, views }, { listed: [], from: 'local' })?.params;
+  assert.deepEqual(
+    [besideFullDisk?.['path'], besideFullDisk?.['is_mountpoint']],
+    ['/var/lib/vz/proxwarden-pve1', undefined],
+  );
 });

@@ -27,7 +27,7 @@ export interface Storages {
 }
 
 /**
- * The node's existing storage among `listed`, else a new one: on its data disk with the most free space, or else below
+ * The node's existing storage among `listed`, else a new one where the most space is free: on a data disk, or below
  * `from` or `local`. Null: the node has no such directory that only root controls.
  */
 export function placeOn(
@@ -52,12 +52,13 @@ export function placeOn(
   const safe = directories.filter(
     ({ view }) => !replaceable.some((each) => each.node === node && each.storage === view.storage),
   );
-  const base =
-    safe
-      .filter(({ mountPoint }) => mountPoint !== undefined)
-      .toSorted((a, b) => freeBytes(b.view) - freeBytes(a.view))[0] ??
+  const usual =
     safe.find(({ view }) => view.storage === from) ??
     safe.find(({ view }) => view.storage === DEFAULT_COPY.from);
+  const [base] = [
+    ...safe.filter(({ mountPoint }) => mountPoint !== undefined),
+    ...(usual ? [usual] : []),
+  ].toSorted((a, b) => freeBytes(b.view) - freeBytes(a.view));
   if (base === undefined || definitions.some((definition) => definition.storage === storage)) return null;
   const params = {
     storage,
