@@ -46,8 +46,7 @@ const MIN_ROTATED_TASKS = 100;
 export function copyHistory(input: HistoryInput): CopyHistory {
   const { old, current, tasks, recorded } = input;
   const own = tasks.filter(({ id }) => id === String(old.vmid)).toSorted((a, b) => b.startedAt - a.startedAt);
-  const next = successorOf(input, old);
-  const line = next !== null && leadsToCurrent(input, next) ? next : null;
+  const line = successorOf(input, old);
   const earlier = recorded !== undefined && leadsToCurrent(input, recorded.heir) ? recorded : undefined;
   const found =
     handoverInLog(input, own, line) ?? (earlier && reachesBack(tasks, earlier.seenUntil) ? earlier : null);
@@ -129,14 +128,15 @@ function lastRunIn(own: readonly Task[]): LastRun | null {
 function leadsToCurrent(input: HistoryInput, from: Handover['heir']): boolean {
   const { current } = input;
   if (from.epoch === current.epoch) return isSameVmid(from, current);
-  const next = successorOf(input, from);
-  return next !== null && leadsToCurrent(input, next);
+  return successorOf(input, from) !== null;
 }
 
-/** The line of the one copy that was restored to replace this one; null: there is none, or there are several. */
+/** The line of the copy that was restored to replace this one, and leads to the current copy; null: there is none. */
 function successorOf(input: HistoryInput, old: Handover['heir']): Lineage | null {
-  const [line, second] = takeoversOf(input, old);
-  return line !== undefined && second === undefined && isRestored(line) ? line : null;
+  const lines = takeoversOf(input, old);
+  // Each attempt of a failover has its own epoch. Two claims to one epoch leave the descent in doubt.
+  if (new Set(lines.map(({ epoch }) => epoch)).size < lines.length) return null;
+  return lines.find((line) => isRestored(line) && leadsToCurrent(input, line)) ?? null;
 }
 
 /** The lines of the copies that have replaced this one, newest first. A failover that tries several nodes leaves several. */
@@ -172,7 +172,7 @@ export function hasLostChanges(input: Pick<HistoryInput, 'container' | 'observat
 const RUN_TEXTS: Readonly<Record<LastRun['event'], string>> = {
   start: 'was last started at',
   stop: 'last ran at',
-  failover: 'last ran before its failover at',
+  failover: 'has not been started since its failover at',
 };
 
 /** What lets an operator recognize a copy before it is destroyed. `hostname`: its name in Proxmox VE. */
@@ -181,5 +181,5 @@ export function describeOldCopy(old: Copy, hostname: string, { lastRun }: CopyHi
     lastRun === null
       ? 'the task log does not show when it last ran'
       : `${RUN_TEXTS[lastRun.event]} ${formatStamp(lastRun.at).slice(0, -3)}`;
-  return `${copyName(old)} ${hostname === '' ? 'has no name' : `is named ${hostname}`}, and ${ran}`;
+  return `${copyName(old)} ${hostname === '' ? 'is an old copy without a name' : `is an old copy named ${hostname}`}, and ${ran}`;
 }

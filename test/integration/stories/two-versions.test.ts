@@ -49,10 +49,14 @@ story('the lost changes are on the copy whose node has failed', { nodes: 3 }, as
     received().at(-1)?.text ?? '',
     /old CT 1000101 on pve2.*\nIt has the changes that the failover lost/,
   );
+  const plan = (await play.run('cleanup web --now --dry-run')).output.replaceAll(/\s+/g, ' ');
+  assert.match(plan, /CT 1000101 on pve2 destroys the only copy of any changes that the failover lost/);
+  // The copy that has failed its checks may have served clients. The original was moved without a loss.
+  assert.deepEqual(plan.match(/CT \d+(?= on pve\d: destroying it would lose)/g), ['CT 2000101']);
   const later = play.listen();
   const { output } = await play.run('failback web --original-vmid --yes');
   const said = [output, (await play.run('status')).output, ...later().map(({ text }) => text)];
-  assert.match(output, /the original's data is in/);
+  assert.match(output, /running on pve1 as CT 101; if everything works/);
   assert.doesNotMatch(said.join().replaceAll(/\s+/g, ' '), LOST);
 });
 

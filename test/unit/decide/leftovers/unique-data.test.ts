@@ -80,6 +80,17 @@ test('a copy that was moved without data loss and not touched since has no uniqu
   );
 });
 
+test('of several copies that have replaced one, only the ancestor of the current copy counts', () => {
+  const withFailedAttempt = (heir: 'yes' | undefined, attempt: 'yes' | undefined): string =>
+    names(
+      moved([attempt, heir], (lines) => {
+        for (const { line } of lines) line.supersedes = 'pve1/101@0';
+      }),
+    );
+  assert.equal(withFailedAttempt('yes', undefined), '');
+  assert.equal(withFailedAttempt(undefined, 'yes'), '(changes:101)');
+});
+
 test("changes after a copy's replacement are more than the failover's data loss", () => {
   const failed = moved([undefined, 'yes']);
   assert.equal(names(failed), '(changes:101)');
