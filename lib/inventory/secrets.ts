@@ -1,6 +1,7 @@
 /** Reads secrets only when they are needed. Their values appear in no message. */
 
 import type { SecretRef, UrlRef } from '../model/inventory/references.ts';
+import { otherOwner } from '../system/accounts.ts';
 import { readablePath } from '../system/shared-files.ts';
 import { InputError } from '../util/errors.ts';
 import { NotAFileError, readRegularFile } from '../util/read-file.ts';
@@ -101,6 +102,13 @@ function fromFile(path: string, ifLost: string | undefined, trim: Trim): string 
     if (error instanceof NotAFileError)
       throw fail('is not a regular file', 'change the file: reference to a regular file');
     const missing = errorCode(error) === 'ENOENT';
+    // A `chown` would take the secret from that user's runs.
+    const owner = errorCode(error) === 'EACCES' ? otherOwner(path) : null;
+    if (owner !== null)
+      throw fail(
+        `cannot be read, because it belongs to ${owner}`,
+        `run the command as that user, after \`sudo -u ${shellWord(owner)} -i\`; if nothing runs as ${owner}, create a secret file of your own`,
+      );
     throw missing
       ? fail('does not exist', ifLost ?? 'create the file with mode 600 and the secret on one line')
       : fail(

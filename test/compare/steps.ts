@@ -22,7 +22,7 @@ export function stepsOf(text: string, where: 'alert' | 'terminal'): string[] {
 }
 
 export function commandsOf(text: string, steps: readonly string[]): Command[] {
-  const host = /Run proxwarden on (pve\d)/.exec(text)?.[1];
+  const host = /Run proxwarden on (?:the host )?(pve\d)/.exec(text)?.[1];
   return [...steps.join('\n').matchAll(COMMAND)]
     .map(([, before, line = '', after]) => ({
       line,

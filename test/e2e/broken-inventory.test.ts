@@ -54,7 +54,7 @@ test('an invalid inventory is reported once, and commands fall back to the last 
   const seen = await stage.run('status');
   assert.equal(seen.code, 2, told(seen));
   assert.match(seen.stderr, /^proxwarden: .*vmdi: is an unknown key[^]*based on the last valid inventory/);
-  assert.match(seen.stdout, /^dns +protect +healthy/m);
+  assert.match(seen.stdout, /^dns +healthy/m);
   const program = await stage.run('status', '--json');
   assert.deepEqual([program.code, program.stdout], [2, ''], told(program));
 

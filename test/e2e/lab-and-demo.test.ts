@@ -103,7 +103,10 @@ test('the lab starts in the background, simulates faults and stops', async (t) =
   assert.equal((await type('lab status')).code, 2);
   // A new lab is a new cluster, so the old state is deleted.
   await ok('lab up --background --speed 20');
-  assert.match((await type('status --inventory inventory/example')).stdout, /^last run: never /m);
+  assert.match(
+    (await type('status --inventory inventory/example')).stdout,
+    /^This account has no record of any run/,
+  );
   await ok('lab down');
 });
 

@@ -226,7 +226,7 @@ describe("an operator's commands in sequence", () => {
   test('status reports the failover from the state alone, and the hook has run', async () => {
     const status = await stage.run('status');
     assert.equal(status.code, 0, told(status));
-    assert.match(status.stdout, /^dns +protect +healthy +0 +CT 1000101 on pve2 .*moved \S+ s ago; /m);
+    assert.match(status.stdout, /^dns +healthy +CT 1000101 on pve2 .*\n +moved \S+ s ago/m);
     assert.match(status.stdout, /^last run: (?:just now|\d)/m);
     assert.match(status.stdout, /\d {2}failover web: done$/m);
     assert.match(readFileSync(join(stage.dir, '.lab', 'hooks.log'), 'utf8'), /dns/);
@@ -251,7 +251,7 @@ describe("an operator's commands in sequence", () => {
     assert.equal(run.stdout, '4 of 4 guests healthy\n');
     assert.match(run.stderr, /web: restart CT 1000102 on pve3 because its service does not respond/);
     const status = await stage.run('status', 'web');
-    assert.match(status.stdout, /moved .*; passes its checks/);
+    assert.match(status.stdout, /^web +healthy .*\n +moved /m);
   });
 
   test('ack, fence status and validate print JSON', async () => {

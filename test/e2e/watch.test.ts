@@ -42,7 +42,7 @@ describe('status --watch', { skip: !haveTerminal && 'needs `script` to create a 
     const all = frames(seen);
     const [first, last] = [all[0] ?? [], all.at(-1) ?? []];
     assert.equal(first.length, 50);
-    assert.match(first[0] ?? '', /^0 of 5 guests healthy, .*last run: 12 min/);
+    assert.match(first[0] ?? '', /^No guest is known to be protected; the last run was 12 min/);
     assert.match(first[1] ?? '', /^warning: this status is outdated because the last run was 12 min/);
     assert.equal(last.length, 10);
     for (const line of last) assert.ok(line.length <= 40, line);

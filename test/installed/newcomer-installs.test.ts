@@ -114,7 +114,7 @@ test(
       stdio: ['ignore', 'pipe', 'inherit'],
       timeout: 60_000,
     });
-    assert.match(await text(person.stdout), /^web +protect +healthy /m);
+    assert.match(await text(person.stdout), /^web +healthy /m);
   },
 );
 

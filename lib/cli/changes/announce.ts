@@ -5,12 +5,14 @@ import type { ConditionKey } from '../../model/conditions.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import { memberName, ownMember } from '../../model/inventory/mutual.ts';
 import { noticeOf } from '../../tell/notify/events/event-notices.ts';
+import { createNotice, type Notice } from '../../tell/notify/facts/notices.ts';
 import { messageOf, rethrowUnlessExpected } from '../../util/errors.ts';
 import type { Invocation } from '../command.ts';
 import type { CommonArgs } from '../locate/directories.ts';
 import { recordEvents } from '../open/event-log.ts';
 import { withSession } from '../session.ts';
 import { printWarnings } from '../terminal/print.ts';
+import { operatorName } from './user-name.ts';
 
 interface Change {
   /** Null: a node, or all guests. */
@@ -50,8 +52,12 @@ export async function announce(
     await withSession(args, invocation, options, (session) => {
       const own = ownMember(session.inventory);
       const scope = own === null ? '' : ` (only on ${memberName(session.inventory, own.cluster)})`;
+      // Such as a colleague's clone. Its pause does not reach the runs, and its end resumes nothing.
+      const isSeparate = session.state.read().lastRunAt === null;
       session.notifier.add(
-        events.flatMap((event) => noticeOf({ ...event, text: event.text + scope }, at) ?? []),
+        isSeparate
+          ? [separateStateNotice(changes, operatorName(runtime.env), at)]
+          : events.flatMap((event) => noticeOf({ ...event, text: event.text + scope }, at) ?? []),
       );
     });
   } catch (error) {
@@ -60,4 +66,10 @@ export async function announce(
     if (!(error instanceof InventoryError))
       printWarnings(io, [`no notification was sent: ${messageOf(error)}`]);
   }
+}
+
+function separateStateNotice(changes: readonly Change[], operator: string, at: number): Notice {
+  const title = `${operator} has changed a state that no run has used`;
+  const text = `Scheduled runs of another account or host are not affected. In that state: ${changes.map((change) => change.text).join('; ')}`;
+  return { ...createNotice(at, 'brake', 'info', null, title, text), isAnswer: true };
 }

@@ -1,7 +1,7 @@
 /** Colors words that indicate problems, on terminals only. Other escape sequences have already been removed. */
 
 const RED =
-  /\b(?:FAILS?|FAILED|unhealthy|blocked|error|ERROR STATE|requires? action|[Aa]ction required|split-brain)\b|(?<= {2})offline(?= {2})|(?<=^|\n)proxwarden:/g;
+  /\b(?:FAILS?|FAILED|unhealthy|blocked|error|ERROR STATE|requires? action|[Aa]ction required|split-brain)\b|(?<= {2})(?:offline|down)(?= {2})|(?<= {2})(?:down for|stays down)|(?<=^|\n)proxwarden:/g;
 const YELLOW = /\b(?:WARN|inconclusive|unknown)\b|\bwarning:|\bREVIEW:|^Dry run:/g;
 
 /** Whether a terminal accepts colors (https://no-color.org). */

@@ -26,6 +26,7 @@ const HARMLESS = { harm: 'none' } as const;
 export const ACTIONS = {
   ack: { ...HARMLESS, flags: { 'forget-copy': { harm: 'lose-data' } } },
   adopt: { harm: 'lose-data', flags: { cluster: VALUE } },
+  audit: HARMLESS,
   backup: HARMLESS,
   'backup list': HARMLESS,
   'backup unprotect': { harm: 'lose-data', flags: { volid: VALUE } },

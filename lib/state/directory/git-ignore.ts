@@ -1,7 +1,8 @@
 /** Keeps the state out of git: a commit would publish the guests' configs, and `git stash -u` would end a pause. */
 
-import { readdirSync } from 'node:fs';
+import { lstatSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { isOnClusterFs } from '../../util/cluster-files.ts';
 import { errnoOf, trySyscall } from '../../util/errors.ts';
 import { readRegularText } from '../../util/read-file.ts';
 import { replaceFile } from '../../util/write-file.ts';
@@ -9,7 +10,7 @@ import { JOURNAL_FOLDERS } from './location.ts';
 import { giveToOwner } from './owner.ts';
 
 const JSON_FILES =
-  'addresses checks drilled failed-run failed-runs heartbeat inventory kinds last-valid logged lost-calls made neighbors observation onboot-delays outbox partial-polls phone standbys state state.format-* upgrade watchdog-polls witness';
+  'addresses checks drilled failed-run failed-runs heartbeat inventory kinds last-valid logged lost-calls made neighbors observation onboot-delays outbox partial-polls phone prediction standbys state state.format-* upgrade watchdog-polls witness';
 
 /** Everything that ProxWarden creates in a state directory, as git's patterns. List a new file here. */
 const PATTERNS = [
@@ -48,4 +49,11 @@ export function writeGitIgnore(dir: string): void {
     // The state, which is written next, reports a full or read-only disk. The next command tries again.
     if (errnoOf(error) === undefined) throw error;
   }
+}
+
+/** For the end of any command: one that only reads the state leaves caches beside it. */
+export function ignoreLeftFiles(dir: string): void {
+  if (isOnClusterFs(dir)) return;
+  if (trySyscall(() => lstatSync(dir).isDirectory() && readdirSync(dir).length > 0) === true)
+    writeGitIgnore(dir);
 }

@@ -15,12 +15,14 @@ const BELOW = '    ';
  * Formats left-aligned columns, two spaces apart. If the table is wider than `width`, the `droppable` columns are
  * dropped in order, as far as needed. The last column is word-wrapped, or moved below its row if it does not fit.
  * A row that is still too wide is wrapped. Nothing is truncated, because operators have to type the ids.
+ * `remarks`: by row, a text below it.
  */
 export function table(
   header: readonly string[],
   rows: readonly (readonly string[])[],
   width = 200,
   droppable: readonly string[] = [],
+  remarks: readonly string[] = [],
 ): string {
   const all = [header, ...rows].map((row) => header.map((_, column) => redact(oneLine(row[column] ?? ''))));
   const widths = header.map((_, column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
@@ -43,7 +45,7 @@ export function table(
   const short = rows.filter((row) => bare.head + (row[last]?.length ?? 0) <= width).length * 2 > rows.length;
   const { columns, head } =
     beside ?? (short ? bare : (choices.find((choice) => choice.head - GAP <= width) ?? bare));
-  const lines = all.flatMap((row, index) => {
+  const linesOf = (row: readonly string[], index: number): string[] => {
     const start = columns.map((column) => (row[column] ?? '').padEnd(widths[column] ?? 0) + ' '.repeat(GAP));
     const tail = row[last] ?? '';
     if (head + tail.length <= width) return [start.join('') + tail];
@@ -51,6 +53,10 @@ export function table(
     if (beside === undefined)
       return index === 0 || tail === '' ? [start.join('')] : [start.join(''), ...broken];
     return [start.join('') + (broken[0] ?? '').trimStart(), ...broken.slice(1)];
+  };
+  const lines = all.flatMap((row, index) => {
+    const remark = redact(oneLine(remarks[index - 1] ?? ''));
+    return [...linesOf(row, index), ...(remark === '' ? [] : wrapText(remark, width, BELOW))];
   });
   return wrapLines(lines.map((line) => line.trimEnd()).join('\n'), width, true);
 }

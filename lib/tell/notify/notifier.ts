@@ -71,7 +71,7 @@ export interface NotifierDeps {
   readonly isIsolated?: boolean;
   /** Reads the present. Without it, notices are sent at once, and as they were queued. */
   readonly progress?: () => Progress;
-  readonly runtime: DeliverRuntime & Pick<Runtime, 'clock' | 'runner'>;
+  readonly runtime: DeliverRuntime & Pick<Runtime, 'clock' | 'runner' | 'account'>;
 }
 
 export function createNotifier({
@@ -113,6 +113,7 @@ export function createNotifier({
       composeMessage(notices, runtime.clock.now(), open),
       host ?? ownHost(),
       runsOnAllNodes,
+      runtime.account,
     );
     const message = isProgram(target) ? whole : { ...whole, text: withoutLogDetails(whole.text) };
     if (target.via.kind === 'proxmox') return { ...message, severity: severityOf(notices) };

@@ -25,7 +25,7 @@ export function changesSummary(changes: readonly InventoryChange[]): string {
     [count('changes'), 'have changed settings', 'has changed settings'],
   ] as const;
   const phrases = parts.flatMap(([n, many, singular]) =>
-    n === 0 ? [] : [`${n} ${n === 1 ? singular : many}`],
+    n === 0 ? [] : [`${counted(n, 'guest')} ${n === 1 ? singular : many}`],
   );
   const others = count('everything');
   return [

@@ -18,7 +18,7 @@ import type { GuestState, State } from '../../model/state/state.ts';
 import { storedDecision } from '../../model/state/told.ts';
 import { proxwarden } from '../../model/steps/actions.ts';
 import { textOf } from '../../util/advice.ts';
-import { formatDuration } from '../../util/units.ts';
+import { formatDuration, formatMoment } from '../../util/units.ts';
 import type { StatusRow } from './status-table.ts';
 
 type Step = 'alert' | 'start' | 'restart' | 'failover';
@@ -48,7 +48,7 @@ export function withNextStep(
   const step = obstacle === undefined ? intended : 'alert';
   if (step === 'alert' && record.down) return row;
   const leftMs = Math.ceil(timeLeftMs(guest, record, step, state, now) / ROUND_MS) * ROUND_MS;
-  const time = leftMs <= 0 ? 'at the next poll' : `in about ${formatDuration(leftMs)}`;
+  const time = `${leftMs <= 0 ? 'at the next poll' : `in about ${formatDuration(leftMs)}`} (${formatMoment(now + Math.max(leftMs, 0), now)})`;
   const when = failedGates.every((gate) => TIMED_GATES.has(gate))
     ? time
     : `after a wait that ${textOf(proxwarden('decide', guest.name))} explains`;
@@ -88,7 +88,9 @@ function timeLeftMs(
 ): number {
   const { streak, failures, countedAt, undone } = record;
   const pollMs = Math.max(guest.intervalMs, state.everyMs ?? measuredIntervalMs(state.recentRuns) ?? 0);
-  const countMs = (countedAt ?? now) + (guest.failureThreshold - failures) * pollMs - now;
+  // A late poll counts only once.
+  const countMs =
+    Math.max(countedAt ?? now, now - pollMs) + (guest.failureThreshold - failures) * pollMs - now;
   const crashEnd = step === 'start' ? crashGraceEnd(guest, streak) : null;
   const waits = [countMs, Math.min(graceLeftMs(guest, streak, now), (crashEnd ?? Infinity) - now)];
   if (step !== 'alert' && streak?.kind === 'failing')

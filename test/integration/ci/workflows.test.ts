@@ -175,7 +175,7 @@ test('the workflows run in a separate inventory repository, with the installed p
     const off = edit((text) => text.replace('auto: true', 'auto: false'));
     const first = await pull(7, 'me/inventory', off);
     assert.equal(first.code, 0, says(first));
-    assert.match(first.summary, /3 lose protection/);
+    assert.match(first.summary, /3 guests lose protection/);
     assert.deepEqual(github.writes.splice(0), ['POST /issues/7/comments']);
     assert.ok(github.things[0]?.body.endsWith(first.summary.trimEnd()));
   });
@@ -427,7 +427,7 @@ test('the workflows run in a separate inventory repository, with the installed p
       git(work, 'checkout', '--quiet', '--detach', 'main~2');
       edit((text) => text.replace('auto: true', 'auto: false'))();
       const ran = await review();
-      assert.match(ran.summary, /3 lose protection/, says(ran));
+      assert.match(ran.summary, /3 guests lose protection/, says(ran));
       assert.doesNotMatch(ran.summary, /pve3/);
       git(work, 'rm', '--quiet', '-r', 'inventory');
       symlinkSync(stage.dir, join(work, 'inventory'));

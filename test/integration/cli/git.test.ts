@@ -40,6 +40,14 @@ for (const [what, before] of [
     assert.deepEqual(untracked(), ['state/notes.json']);
   });
 
+test('the files of a command that only reads stay out of git too', async (t) => {
+  const { dir, state, untracked } = homelab(t);
+  // Only the built program caches the inventory.
+  write(state, { 'inventory.json': '{}', 'prediction.json': '{}' });
+  await inProcess(['status', '--inventory', dir, '--state', state]);
+  assert.deepEqual(untracked(), []);
+});
+
 test("a directory with the owner's files, or the owner's .gitignore, is left alone", async (t) => {
   const mixed = homelab(t);
   write(mixed.state, { 'notes.txt': 'mine', 'plans/garden.md': 'mine' });

@@ -145,6 +145,8 @@ const STORIES: Readonly<Record<string, readonly StoryStep[]>> = {
     ...['failover web', 'failback web', 'cleanup web', 'reconcile', 'check-and-failover'].map((line) =>
       follows(`${line} --dry-run`),
     ),
+    follows('doctor --json --state ~/unused', false),
+    'expect not said /cron-never/',
     ...['doctor', 'audit', 'drift', 'backup list', 'fence status'].map((line) => follows(line, false)),
     follows('pause --inventory inventory', false),
     paused('~/state', false),

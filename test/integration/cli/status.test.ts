@@ -33,12 +33,12 @@ test('status warns and exits with 5 if the last run was minutes ago', async (t) 
   );
 });
 
-test('before the first run, status reports that and names the command to run', async (t) => {
+test('without a record of any run, status exits with 5, and advises no second controller', async (t) => {
   const args = ['--state', tempFolder(t), '--inventory', resolve('inventory/example')];
   const { code, stdout } = await inProcess(['status', ...args]);
-  assert.equal(code, 0);
-  assert.match(stdout, /^last run: never \(run `proxwarden check-and-failover` for a single run/m);
-  assert.doesNotMatch(stdout, /cannot be read/);
+  assert.equal(code, 5);
+  assert.match(stdout, /^This account has no record of any run\n\nIf another account or host runs/);
+  assert.doesNotMatch(stdout, /cannot be read|`proxwarden (install|check-and-failover)/);
 });
 
 test('the error state requires action until an operation is running for that guest', async (t) => {

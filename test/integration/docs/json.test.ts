@@ -1,16 +1,18 @@
 /**
- * docs/reference/json.md is generated from step-results.ts, and that schema is checked against the commands' output.
+ * docs/reference/json.md is generated from step-results.ts and report-results.ts, which are checked against the commands' output.
  * `RECORD=1 npm test -- docs/json` updates the page.
  */
 
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import * as z from 'zod';
 import { toJson } from '../../../lib/tell/formats/json.ts';
-import { AUTOMATIC, KINDS, playHome, type StoryStep } from '../../support/harness/one-guest.ts';
+import { AUTOMATIC, KINDS, playHome } from '../../support/harness/one-guest.ts';
 import type { Stage } from '../../support/harness/stage.ts';
 import { RECORD } from '../../support/switches.ts';
+import { REPORTS } from './report-results.ts';
 import { RESULTS, SingleDecision } from './step-results.ts';
 
 const FILE = 'docs/reference/json.md';
@@ -55,7 +57,7 @@ function tableOf(schema: Schema, linked: Map<string, Schema>): string {
 function reference(): string {
   const linked = new Map<string, Schema>();
   const sections = ['## Results'];
-  for (const [title, schema] of Object.entries(RESULTS))
+  for (const [title, schema] of Object.entries({ ...RESULTS, ...REPORTS }))
     sections.push(`### ${title}`, tableOf(z.toJSONSchema(schema), linked));
   sections.push('## Objects');
   // The loop also visits the objects that its own tables add.
@@ -71,11 +73,11 @@ test('the page matches the schema', () => {
 });
 
 for (const kind of KINDS)
-  test(`the output of the five steps matches the schema (${kind})`, async () => {
-    const unchecked = new Set<z.ZodType>(Object.values(RESULTS));
+  test(`the output of the commands matches the schema (${kind})`, async () => {
+    const unchecked = new Set<z.ZodType>(Object.values({ ...RESULTS, ...REPORTS }));
     const prints =
-      (line: string, schema: z.ZodType): StoryStep =>
-      async (stage: Stage) => {
+      (line: string, schema: z.ZodType) =>
+      async (stage: Stage): Promise<void> => {
         const words = line.replace('NEWEST', stage.backup(101, 1)).split(' ');
         const output = await stage.json(words);
         assert.notDeepEqual(output, [], line);
@@ -87,6 +89,15 @@ for (const kind of KINDS)
     const more = `  db: { vmid: 102, nodes: [pve2], checks: [tcp: '10.0.0.102:5432'], backup: { keep: 1 } }\n${AUTOMATIC.more}`;
     await playHome({ kind, ...AUTOMATIC, more, world: { containers: [db] } }, [
       ...poll,
+      prints('audit', REPORTS.audit),
+      prints('status', REPORTS.status),
+      async (stage) => {
+        const change = join(stage.folder, 'change');
+        cpSync(join(stage.folder, 'inventory'), change, { recursive: true });
+        const file = join(change, 'home.yaml');
+        writeFileSync(file, readFileSync(file, 'utf8').replace('vmid: 102', 'vmid: 120'));
+        await prints(`audit --with ${change}`, REPORTS['audit --with'])(stage);
+      },
       prints('backup web --dry-run', RESULTS['backup --dry-run']),
       prints('backup web', RESULTS.backup),
       prints('backup list web', RESULTS['backup list']),
@@ -99,6 +110,8 @@ for (const kind of KINDS)
       'run unpause',
       'kill pve1',
       ...[1, 2, 3].flatMap(() => ['wait 1m', ...poll]),
+      prints('status', REPORTS.status),
+      prints('doctor', REPORTS.doctor),
       prints('failover web --dry-run', SingleDecision),
       prints('failover --node pve1 --dry-run', RESULTS['failover --dry-run']),
       // db has no backup, so it is skipped.

@@ -2,23 +2,28 @@
 
 import * as z from 'zod';
 
-const guest = {
+export const guest = {
   guest: z.string().describe("The guest's name in the inventory."),
   container: z.string().describe('The same as `guest`, also for a VM.'),
 };
-const type = z.literal('qemu').optional().describe('Only for a VM.');
+export const type = z.literal('qemu').optional().describe('Only for a VM.');
 const volid = z.string().describe("The backup's volume ID.");
 const operation = z.string().describe('The ID for `history --operation`.');
-const next = z.string().optional().describe('The next step for an operator.');
-const remedies = z
+export const next = z.string().optional().describe('The next step for an operator.');
+export const remedies = z
   .array(z.unknown())
   .optional()
   .describe('The steps in `next` that do harm if they are wrong, as in a notification’s `items`.');
+export const paused = z
+  .looseObject({})
+  .nullable()
+  .describe('The pause, with `since`, `until`, `by` and `reason`.');
 const HEALTH = ['healthy', 'unhealthy', 'stopped-by-hand', 'inconclusive'] as const;
 
 /** The ISO form that accompanies a time has no row in the page. */
-const iso = z.iso.datetime();
-const time = (meaning: string): z.ZodNumber => z.number().meta({ title: 'time', description: meaning });
+export const iso = z.iso.datetime();
+export const time = (meaning: string): z.ZodNumber =>
+  z.number().meta({ title: 'time', description: meaning });
 
 const Check = z
   .looseObject({
@@ -31,7 +36,7 @@ const Check = z
   })
   .meta({ title: 'check result' });
 
-const Health = z
+export const Health = z
   .strictObject({
     ...guest,
     type,
@@ -58,7 +63,7 @@ const Copy = z
   })
   .meta({ title: 'copy' });
 
-const Action = z
+export const Action = z
   .looseObject({
     ...guest,
     mode: z.enum(['automatic', 'by-hand', 'planned']).describe('How the failover was requested.'),
@@ -127,7 +132,7 @@ export const RESULTS = {
   check: z.strictObject({
     at: time('The time of the poll.'),
     atIso: iso,
-    paused: z.looseObject({}).nullable().describe('The pause, with `since`, `until`, `by` and `reason`.'),
+    paused,
     containers: z.array(Health).describe('The guests, of both kinds.'),
     canaries: z.array(Check).describe('The results of the canaries.'),
     probes: z.record(z.string(), z.array(Check)).describe('The results of the checks, by guest.'),

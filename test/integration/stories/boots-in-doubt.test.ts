@@ -99,7 +99,7 @@ describe('what the witness or the alert needs', () => {
     const vault = '  vault: { vmid: 106, nodes: [pve2, pve1], checks: [tcp:10.0.0.9:80] }\n';
     house.home.editor.change('web', (entry) => entry + vault);
     await house.step(2);
-    assert.match((await house.type('status')).output, /^vault +protect/m);
+    assert.match((await house.type('status')).output, /^vault {2}/m);
   };
 
   for (const [what, extras] of Object.entries<Story>({

@@ -58,7 +58,7 @@ story('status promises no start while the node waits for a witness', 'QDevice', 
   await machines.boot('pve1', 'QDevice', 'modem');
   await house.step(2);
   const { output } = await house.type('status dns', 'pve1');
-  assert.match(output, /^dns .* unhealthy/m);
+  assert.match(output, /^dns +down/m);
   assert.doesNotMatch(output, /next: /);
 });
 

@@ -28,7 +28,7 @@ story('the instance that hands back a copy that never ran sends nothing', PAIR, 
   await play.minutes(12);
   const said = received().map(({ title, text }) => `${title}\n${text}`);
   assert.deepEqual(
-    said.filter((text) => /Run proxwarden on pve2|has not noticed|has made a change/.test(text)),
+    said.filter((text) => /Run proxwarden on the host pve2|has not noticed|has made a change/.test(text)),
     [],
   );
   assert.equal(said.filter((text) => text.startsWith('Resolved: web')).length, 1);

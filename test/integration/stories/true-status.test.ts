@@ -1,6 +1,8 @@
 /** `status` and `decide` promise only what will happen, their advice helps, and a normal setup needs no action. */
 
 import assert from 'node:assert/strict';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import * as z from 'zod';
 import { AUTOMATIC, playHome, type StoryStep } from '../../support/harness/one-guest.ts';
@@ -55,7 +57,7 @@ for (const [schedule, before, predicts] of [
       ...COUNT,
       'run status --json',
       `${said} /; next: /`,
-      ...(predicts ? [] : ['expect not said /fails over automatically/']),
+      ...(predicts ? [] : ['expect not said /"ifNodeDies": "automatic"/']),
       'fix web',
       ...COUNT,
       'kill pve1',
@@ -142,3 +144,46 @@ for (const [cause, steps, runs] of [
         assert.equal(nodes.find(({ node }) => node === 'pve1')?.detail, runs ? 'runs web' : 'has web');
       },
     ]));
+
+test('status promises no failover that a lost vote prevents, and shows what `audit` has found', () =>
+  playHome(AUTOMATIC, [
+    'cron',
+    'run audit',
+    'run status',
+    'expect said /1 of 1 guest is protected[^]*loses up to/',
+    'kill pve3',
+    'cron 2',
+    'run status',
+    'expect said /not checked since pve3 went offline/',
+    'expect not said /is protected|loses up to/',
+    'run audit',
+    'run status',
+    'expect said /web cannot fail over/',
+  ]));
+
+test('the review of a change names each guest that it leaves unprotected, and no other', () => {
+  const review =
+    (from: string, to: string): StoryStep =>
+    async (stage) => {
+      const change = join(stage.folder, 'change');
+      cpSync(join(stage.folder, 'inventory'), change, { recursive: true });
+      const text = readFileSync(join(change, 'home.yaml'), 'utf8');
+      assert.ok(text.includes(from));
+      writeFileSync(join(change, 'home.yaml'), text.replace(from, to));
+      await stage.command(['audit', '--with', change]);
+    };
+  const mistyped = [
+    review('vmid: 101', 'vmid: 110'),
+    'expect said /web would not be protected/',
+    'expect exit 3',
+  ];
+  return playHome(AUTOMATIC, [
+    'cron',
+    ...mistyped,
+    'run failover web --planned',
+    ...mistyped,
+    review('vmid: 101', 'priority: 7, vmid: 101'),
+    'expect said /does not affect/',
+    'expect exit 0',
+  ]);
+});

@@ -69,7 +69,10 @@ test('lists guests that lose protection first, with every changed setting', (t) 
     'changes | dns | stays protected automatically, with changed settings | failureThreshold: 3 → 5 | nodes: pve2 → pve3, pve2',
     'gains | new | is new, and will be protected automatically',
   ]);
-  assert.equal(changesSummary(list), '2 lose protection, 1 gains protection, 1 has changed settings');
+  assert.equal(
+    changesSummary(list),
+    '2 guests lose protection, 1 guest gains protection, 1 guest has changed settings',
+  );
 });
 
 test('a guest whose only target is mistyped loses its protection', (t) => {
@@ -107,7 +110,7 @@ test('groups identical changes, and lists weakened protection first', (t) => {
     protectionChanges({ inventory: a, programs: {} }, { inventory: b, programs: {} }),
   );
   assert.deepEqual(lines, [
-    '9 gain protection, 2 have changed settings',
+    '9 guests gain protection, 2 guests have changed settings',
     'warning: web stays protected manually, with changed settings',
     '  REVIEW: proof: offline-accepted risks split-brain, because an unreachable node may still run the original',
     '  failover.proof: stopped → offline-accepted',

@@ -185,7 +185,9 @@ test('on all nodes, a command is not sent to the node that is to be powered off'
       text: '',
       next: joinAdvice(steps, ', '),
     } as const;
-    return withHost(composeMessage([ofAlert(alert)], NOW), 'pve3', runsOnAllNodes).text.split('\n')[1];
+    return withHost(composeMessage([ofAlert(alert)], NOW), 'pve3', runsOnAllNodes, 'anna').text.split(
+      '\n',
+    )[1];
   };
   const move = { ...proxwarden('failover', [], { node: 'pve1' }), subject: 'home/pve1' };
   const off = (node: string): Step => ({
@@ -201,7 +203,7 @@ test('on all nodes, a command is not sent to the node that is to be powered off'
   );
   assert.equal(lastLine([off('pve2'), off('pve3'), ack], true), undefined);
   assert.equal(lastLine([ack], true), undefined);
-  assert.equal(lastLine([ack], false), 'Run proxwarden on pve3.');
+  assert.equal(lastLine([ack], false), 'Run proxwarden on the host pve3 as anna.');
   assert.equal(lastLine([onNode('pve2', ack)], false), undefined);
 });
 

@@ -5,7 +5,7 @@ import { printWarnings } from '../../../cli/terminal/print.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import { openState } from '../../../state/store.ts';
 import { messageOf, rethrowUnlessExpected } from '../../../util/errors.ts';
-import { outcomesOf, reviewWarnings, type Examination } from '../decide/review.ts';
+import { predictionOf, reviewWarnings, type Examination } from '../decide/review.ts';
 
 /** The next poll sends the all-clear. The daily check stays due, since the service may have another inventory. */
 export async function endRepairedWarnings(
@@ -23,7 +23,7 @@ export async function endRepairedWarnings(
   try {
     await openState(runner.stateDir, runtime).update((s) => {
       if (s.ahead === null || s.ahead.at !== state.ahead?.at) return;
-      s.ahead = { ...s.ahead, found, ifNodeDies: outcomesOf(examined) };
+      s.ahead = { ...s.ahead, found, ...predictionOf(inventory, examined) };
     });
   } catch (error) {
     rethrowUnlessExpected(error, signal);

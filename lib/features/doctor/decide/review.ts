@@ -1,6 +1,9 @@
 /** Compares a diagnosis with the warnings of the last daily check. Each is present, absent or unknown. Pure. */
 
+import { offlineNodeKeys } from '../../../decide/nodes/current-prediction.ts';
+import { INTERNAL } from '../../../model/internal.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
+import type { Prediction } from '../../../model/state/prediction.ts';
 import type { State } from '../../../model/state/state.ts';
 import { onNode, shellStep, toRun } from '../../../model/steps/steps.ts';
 import { listed } from '../../../util/text.ts';
@@ -95,12 +98,33 @@ function earlierWarnings({ ahead }: State): EarlyWarning[] {
   return (ahead?.found ?? []).filter(({ key }) => !key.startsWith(UNVERIFIED));
 }
 
-/** The outcome for each guest if its node fails. A failed read makes no guest count as blocked. */
-export function outcomesOf({ facts, diagnosis }: Examination): NonNullable<State['ahead']>['ifNodeDies'] {
+/** What happens to each guest if its node fails. A failed read makes no guest count as blocked. */
+export function predictionOf(
+  { digest }: Inventory,
+  { facts, diagnosis }: Examination,
+): Omit<Prediction, 'at'> {
   const isComplete = gapsOf(facts).length === 0;
-  return Object.fromEntries(
-    diagnosis.consequences
-      .filter(({ event, outcome }) => event === 'node-dies' && (isComplete || outcome !== 'blocked'))
-      .map(({ container, outcome }) => [container, outcome]),
+  const failures = diagnosis.consequences.filter(
+    ({ event, outcome }) => event === 'node-dies' && (isComplete || outcome !== 'blocked'),
   );
+  return {
+    ifNodeDies: Object.fromEntries(failures.map(({ container, outcome }) => [container, outcome])),
+    losses: Object.fromEntries(
+      failures.flatMap(({ container, action, worstLossMs, [INTERNAL]: more }) =>
+        action?.backupAt == null
+          ? []
+          : [
+              [
+                container,
+                {
+                  backupAt: action.backupAt,
+                  worstMs: worstLossMs,
+                  needsConsent: more?.acceptedLoss !== undefined,
+                },
+              ],
+            ],
+      ),
+    ),
+    basis: { inventory: digest, offline: offlineNodeKeys(facts.observation, facts.state) },
+  };
 }

@@ -1,11 +1,12 @@
 /** Root must own whatever root loads or runs, and every directory above it. */
 
 import { lstatSync } from 'node:fs';
+import { SERVICE_USER } from '../../../system/accounts.ts';
 import { realPath, withAncestors } from '../../../util/directory.ts';
 import { InputError, trySyscall } from '../../../util/errors.ts';
 import { listed, shellWord } from '../../../util/text.ts';
 import { checkedShell, type CommandEnv } from './run.ts';
-import { SERVICE_USER, userId } from './users.ts';
+import { userId } from './users.ts';
 
 /** The package's postinst contains the same text, since it must not load anything that `$user` could have written. */
 export const REPAIR_SCRIPT = String.raw`

@@ -1,9 +1,7 @@
 /** Finds the users who can run the service, and what they may read. */
 
+import { SERVICE_USER } from '../../../system/accounts.ts';
 import { checkedShell, uncheckedShell, type CommandEnv } from './run.ts';
-
-/** The service's user, if neither a flag nor the state's owner names another one. */
-export const SERVICE_USER = 'proxwarden';
 
 /** A user's uid; null: there is no such user on this machine. */
 export async function userId(runtime: CommandEnv, user: string): Promise<number | null> {

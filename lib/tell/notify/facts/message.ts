@@ -48,12 +48,16 @@ export function testMessage(at: number): Message {
   };
 }
 
-/** Names the host for the commands in a message, because its reader may have several machines. */
-export function withHost(message: Message, host: string, runsOnAllNodes = false): Message {
+/** Names the host and the account for the commands in a message, because no other one has the state. */
+export function withHost(message: Message, host: string, runsOnAllNodes = false, account?: string): Message {
   // In a mutual pair, and without quorum, some commands name their node.
   const { [INTERNAL]: steps = [] } = message;
   if (!steps.some((step) => 'action' in step && step.runOn === undefined)) return message;
-  if (!runsOnAllNodes) return { ...message, text: `${message.text}\nRun proxwarden on ${host}.` };
+  if (!runsOnAllNodes)
+    return {
+      ...message,
+      text: `${message.text}\nRun proxwarden on the host ${host}${account === undefined ? '' : ` as ${account}`}.`,
+    };
   const subjects = steps.flatMap(({ harm, subject = [] }) =>
     harm === 'power-off' || harm === 'fail-over' ? subject : [],
   );

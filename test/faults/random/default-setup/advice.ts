@@ -19,7 +19,10 @@ const REPORT =
 /** `rebootGrace`, the five minutes of invariant 17, and time for the recovery. */
 const PATIENCE_MS = 25 * 60_000;
 
-export function adviceIn(text: string, host = /Run proxwarden on (pve\d)/.exec(text)?.[1]): Advice[] {
+export function adviceIn(
+  text: string,
+  host = /Run proxwarden on (?:the host )?(pve\d)/.exec(text)?.[1],
+): Advice[] {
   return [...text.matchAll(COMMAND)]
     .flatMap(([, before, lines = '', after]) =>
       lines

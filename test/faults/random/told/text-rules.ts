@@ -119,7 +119,8 @@ export function* misdirected(trace: Trace): Found {
     const isOff = (node: string): boolean =>
       truths.length > 0 && truths.every((one) => has(one, 'off', node));
     for (const line of text.split('\n')) {
-      const [, except, host] = /^Run proxwarden on (a node other than )?(.*)\.$/.exec(line) ?? [];
+      const [, except, host] =
+        /^Run proxwarden on (?:(a node other than )|the host )?(.*)\.$/.exec(line) ?? [];
       const hosts = trace.nodes.filter((node) => host?.includes(node) === (except === undefined));
       const steps = line.trimStart().startsWith('→') ? nodesAdvised(line, new Map()) : [];
       for (const node of [...hosts, ...steps].filter(isOff))

@@ -57,7 +57,7 @@ const details: readonly (readonly [string, RegExp, StatusRow])[] = [
   ],
   [
     'the cooldown after a failover',
-    /^moved 5 min ago \(11:55\); 1 of 1 checks pass; cooldown: 55 min left \(ignored if its node is off\)$/,
+    /^moved 5 min ago \(11:55\); 1 of 1 checks pass; no automatic move until 12:55 unless its node fails$/,
     row(
       world().record('dns', {
         verdict: healthy,

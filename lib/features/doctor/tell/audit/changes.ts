@@ -1,13 +1,15 @@
 /** Compares two audits, before and after a change of the inventory. Pure. */
 
 import { plainText } from '../../../../util/text.ts';
+import type { DoctorFinding } from '../../decide/facts.ts';
 import { OUTCOME_RANK, type AuditedGuest, type NodeAudit } from './model.ts';
 import { OUTCOME_TEXT } from './phrases.ts';
 
 export interface AuditChange {
   readonly container: string;
-  readonly cluster: string;
-  readonly node: string;
+  readonly cluster: string | null;
+  /** Null: the entry selects no guest. */
+  readonly node: string | null;
   readonly kind: 'worse' | 'better' | 'new';
   /** The change in one sentence. */
   readonly text: string;
@@ -18,9 +20,31 @@ interface Placed extends AuditedGuest {
   readonly node: string;
 }
 
+interface Audited {
+  readonly nodes: readonly NodeAudit[];
+  readonly findings: readonly DoctorFinding[];
+}
+
+/** With these findings, a guest's entry selects no guest or the wrong one, or contradicts its copies. */
+const UNPROTECTED: ReadonlySet<DoctorFinding['id']> = new Set([
+  'container-missing',
+  'check-other-guest',
+  'drift',
+]);
+
 /** The changes, the worst first. `after`: the audit with the change. */
-export function auditChanges(before: readonly NodeAudit[], after: readonly NodeAudit[]): AuditChange[] {
-  const [old, now] = [placed(before), placed(after)];
+export function auditChanges(before: Audited, after: Audited): AuditChange[] {
+  const [old, now] = [placed(before.nodes), placed(after.nodes)];
+  const known = unprotectedIn(before);
+  const unprotected = [...unprotectedIn(after)]
+    .filter(([container]) => !known.has(container))
+    .map(([container, { cluster, text }]): AuditChange => ({
+      container,
+      cluster,
+      node: old.get(container)?.node ?? null,
+      kind: 'worse',
+      text: `with this change, ${container} would not be protected: ${text}`,
+    }));
   const changes = [...now.values()].flatMap((current): AuditChange[] => {
     const { container, outcome, cluster, node } = current;
     const was = old.get(container);
@@ -48,7 +72,14 @@ export function auditChanges(before: readonly NodeAudit[], after: readonly NodeA
       text: `with this change, ${container} would no longer recover if ${node} failed: it is no longer protected`,
     }));
   const order: readonly AuditChange['kind'][] = ['worse', 'new', 'better'];
-  return [...gone, ...changes].toSorted((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind));
+  const others = [...gone, ...changes].filter(({ container }) =>
+    unprotected.every((each) => each.container !== container),
+  );
+  return [...unprotected, ...others].toSorted((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind));
+}
+
+function unprotectedIn({ findings }: Audited): ReadonlyMap<string, DoctorFinding> {
+  return new Map(findings.filter(({ id }) => UNPROTECTED.has(id)).map((found) => [found.name, found]));
 }
 
 function placed(audit: readonly NodeAudit[]): ReadonlyMap<string, Placed> {

@@ -1,0 +1,67 @@
+/** Decides whether a prediction of a node's failure still applies. Pure. */
+
+import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
+import type { Observation } from '../../model/cluster/observation.ts';
+import type { Inventory } from '../../model/inventory/inventory.ts';
+import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
+import type { Prediction } from '../../model/state/prediction.ts';
+import type { State } from '../../model/state/state.ts';
+import { recheckTime } from './recheck-after-return.ts';
+
+interface Known {
+  readonly inventory: Pick<Inventory, 'digest'>;
+  readonly state: State;
+  readonly observation: Observation | null;
+  /** That of the last `doctor` or `audit` on this host. */
+  readonly requested?: Prediction | null;
+  readonly now: number;
+}
+
+/** Why a guest has no prediction. */
+export type Unchecked =
+  | { readonly kind: 'never' | 'inventory' | 'move' }
+  | { readonly kind: 'offline' | 'returned'; readonly node: string };
+
+/** The nodes (`cluster/node`) that are not online members of a quorum. An unreadable cluster has its last known ones. */
+export function offlineNodeKeys({ clusters }: Observation, state: Pick<State, 'clusters'>): string[] {
+  return Object.values(clusters).flatMap(({ cluster, via, nodes }) => {
+    const offline =
+      via === null ? (state.clusters[cluster]?.nodes ?? []) : nodes.filter(({ online }) => !online);
+    return offline.map(({ name }) => nodeKey({ cluster, node: name }));
+  });
+}
+
+/** The newest prediction, unless the inventory or the state of a node has changed since. */
+export function currentPrediction(known: Known): Prediction | Unchecked {
+  const { inventory, state, observation, requested, now } = known;
+  // A time in the future was recorded before the clock was set back.
+  const made = [state.ahead, requested]
+    .flatMap((each) => (each?.ifNodeDies === undefined || each.at > now + MAX_CLOCK_SKEW_MS ? [] : each))
+    .toSorted((a, b) => b.at - a.at);
+  const newest = made.find(({ basis }) => basis === undefined || basis.inventory === inventory.digest);
+  if (newest === undefined) return { kind: made.length === 0 ? 'never' : 'inventory' };
+  const before = newest.basis?.offline ?? [];
+  const offline =
+    observation === null || observation.at < newest.at ? before : offlineNodeKeys(observation, state);
+  const lost = offline.find((place) => !before.includes(place));
+  if (lost !== undefined) return { kind: 'offline', node: parseNodeKey(lost).node };
+  // A daily check right after a return is repeated, since the node may not have been ready.
+  const isRepeated = newest === state.ahead && recheckTime(state, now) !== null;
+  const [last] = Object.entries(state.returned ?? {})
+    .filter(([, { at }]) => at <= now && (isRepeated || at > newest.at))
+    .toSorted(([, a], [, b]) => b.at - a.at);
+  const returned = before.find((place) => !offline.includes(place)) ?? last?.[0];
+  return returned === undefined ? newest : { kind: 'returned', node: parseNodeKey(returned).node };
+}
+
+/** A prediction is about the node that the guest was on. */
+export function predictionFor(
+  name: string,
+  prediction: Prediction | Unchecked,
+  { containers }: Pick<State, 'containers'>,
+): Prediction | Unchecked {
+  if ('kind' in prediction) return prediction;
+  if ((containers[name]?.lastFailoverAt ?? 0) > prediction.at) return { kind: 'move' };
+  if ((containers[name]?.current?.since ?? 0) > prediction.at) return { kind: 'move' };
+  return prediction.ifNodeDies?.[name] === undefined ? { kind: 'never' } : prediction;
+}
