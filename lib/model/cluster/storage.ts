@@ -186,6 +186,8 @@ type StorageSettings = StorageDefinition & Pick<StorageLocation, 'server'>;
 export type StorageSetting = Exclude<keyof StorageSettings, 'storage' | 'type'>;
 /** A definition of which only some settings were read. */
 export type StorageWith<K extends StorageSetting> = Pick<StorageSettings, 'storage' | 'type' | K>;
+/** A definition in which an unreadable setting is absent. */
+export type KnownStorage = StorageWith<'shared' | 'sparse'> & Partial<StorageDefinition>;
 
 /** The result of a guest's last backup, parsed from the task log. */
 export interface LastBackupResult {

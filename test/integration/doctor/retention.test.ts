@@ -4,12 +4,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { retainingRules } from '../../../lib/decide/backups/prune.ts';
 import { runsOfWeek } from '../../../lib/decide/backups/schedule.ts';
-import { maxRetainedCount, retentionFor } from '../../../lib/features/doctor/decide/backups/retention.ts';
+import {
+  jobRetention,
+  maxRetainedCount,
+  retentionFor,
+} from '../../../lib/features/doctor/decide/backups/retention.ts';
 import type { DoctorFinding } from '../../../lib/features/doctor/decide/facts.ts';
 import type { RetentionPolicy } from '../../../lib/model/inventory/inventory.ts';
 import { parseBackupResults } from '../../../lib/observe/backups/backup-results.ts';
 import { fc } from '../../seeded.ts';
-import { saved, yaml } from './inject.ts';
+import { saved, small, storage, yaml } from './inject.ts';
 import { runDoctor, type DoctorSetup } from './run-doctor.ts';
 
 const HOUR_MS = 3_600_000;
@@ -209,4 +213,16 @@ test('suggests no change if the job does not prune, or if another job prunes the
       ).map(({ commands }) => commands),
       [],
     );
+});
+
+test("an unreadable retention is reported, counts as no default, and hides none of the storages' other settings", async () => {
+  const { facts, diagnosis } = await runDoctor((setup) => {
+    small(setup);
+    setup.world = storage(setup, 'nas', { pruneBackups: 'keep-last=many' });
+  });
+  const nas = facts.clusters['home']?.storages?.find((each) => each.storage === 'nas') ?? assert.fail();
+  assert.deepEqual([nas.shared, nas.location === undefined, nas.retention], [true, false, undefined]);
+  const [job = assert.fail()] = facts.clusters['home']?.jobs ?? [];
+  assert.equal(jobRetention({ ...job, storage: 'nas', retention: null }, [nas]), undefined);
+  assert.ok(diagnosis.findings.some(({ text }) => text.includes('prune-backups of nas')));
 });

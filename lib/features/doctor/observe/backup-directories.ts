@@ -18,7 +18,7 @@ export async function backupDirectories(
 ): Promise<BackupDirectory[]> {
   const [resources, definitions, allJobs] = await Promise.all([
     api.resources(options),
-    api.inspect.storages(options),
+    api.inspect.storages({ ...options, settings: ['shared', 'location', 'encryptionKey'] }),
     api.inspect.backupJobs(options),
   ]);
   const listed = Object.values(guests).filter((guest) => guest.cluster === cluster);

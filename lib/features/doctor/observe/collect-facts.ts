@@ -36,6 +36,7 @@ import { readReplication } from './replication.ts';
 import { checkRootShells } from './shells.ts';
 import { readStandbyArchives } from './standby-archives.ts';
 import { readStorageAccess } from './storage-access.ts';
+import { readableStorageSettings } from './storage-settings.ts';
 
 /** A cluster's API, or the reason why there is no token for it. */
 export type ClusterAccess =
@@ -331,7 +332,9 @@ async function readSettings({
   const online = view.nodes.flatMap((node) => (node.online ? [node.name] : []));
   const [jobs, storages, votes, replicated, saved] = await Promise.all([
     read('backup jobs', api.inspect.backupJobs(options)),
-    read('storages', api.inspect.storages(options)),
+    read('storages', api.inspect.storages(options)).then(
+      (all) => all ?? readableStorageSettings(api, input.signal),
+    ),
     view.standalone ? {} : read('votes', api.inspect.votes(options)),
     orNull(readReplication(api, online, options), options),
     lastBackupResults(api, online, options),

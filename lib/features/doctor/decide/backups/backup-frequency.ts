@@ -90,7 +90,8 @@ function proposeSchedule(cluster: ClusterContext, job: BackupJob): SchedulePropo
   const [gapMs, runs] =
     job.schedule === null ? [] : [longestScheduleGap(job.schedule), runsOfWeek(job.schedule)];
   const storage = facts.storages?.find((definition) => definition.storage === job.storage);
-  if (!job.enabled || saved === null || gapMs == null || runs == null || storage === undefined) return null;
+  if (!job.enabled || saved === null || gapMs == null || runs == null || storage?.retention === undefined)
+    return null;
   const isServer = storage.type === 'pbs';
   const before = retentionPolicyOf(job.retention ?? {});
   // Another job or a manual backup prunes by its own rules, and would keep only the last few hours.

@@ -89,7 +89,7 @@ export function measureBackupGaps(
 function unprunedCount(job: BackupJob, storages: Parameters<typeof jobRetention>[1]): number {
   const keep = jobRetention(job, storages);
   // A backup server may prune by rules that the API does not show.
-  if (keep === null) return isFrequentJob(job) ? MAX_MEASURED_BACKUPS : 2;
+  if (keep == null) return isFrequentJob(job) ? MAX_MEASURED_BACKUPS : 2;
   const everyMs = jobIntervalMs(job);
   const count = keep.last + (everyMs >= HOUR_MS ? keep.hourly : 0) + (everyMs >= DAY_MS ? keep.daily : 0);
   return Math.min(count, MAX_MEASURED_BACKUPS);

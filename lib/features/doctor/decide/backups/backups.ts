@@ -308,7 +308,7 @@ function checkFrequency(jobs: readonly BackupJob[], maxAgeMs: number, about: Sub
 }
 
 function checkRetention(
-  storages: readonly { readonly storage: string; readonly retention: Retention }[],
+  storages: readonly { readonly storage: string; readonly retention?: Retention }[],
   jobs: readonly BackupJob[],
   about: Subject,
 ): DoctorFinding[] {

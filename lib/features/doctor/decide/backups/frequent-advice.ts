@@ -1,7 +1,7 @@
 /** Words the offer of the five-minute job, for `doctor` and `init`. Pure. */
 
 import { FREQUENT_NAMESPACE, frequentStorageOf } from '../../../../model/cluster/frequent-storage.ts';
-import type { StorageDefinition } from '../../../../model/cluster/storage.ts';
+import type { StorageWith } from '../../../../model/cluster/storage.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import { listed } from '../../../../util/text.ts';
 import { finding } from '../context.ts';
@@ -57,7 +57,7 @@ export function frequentPlanRows({
 }
 
 /** The commands that create the namespace and its storage entry. They need secrets that the API does not reveal. */
-export function frequentStorageCommands(base: StorageDefinition): string[] {
+export function frequentStorageCommands(base: StorageWith<'location' | 'encryptionKey'>): string[] {
   return [
     ...createNamespaceCommands(base, FREQUENT_NAMESPACE),
     ...addStorageCommands(base, frequentStorageOf(base.storage), FREQUENT_NAMESPACE),

@@ -134,7 +134,7 @@ function checkHistory({ facts }: ClusterContext, frequent: BackupJob, about: Sub
     const keep = jobRetention(job, facts.storages ?? []);
     const isShared =
       job.storage === frequent.storage && job.guests.some((vmid) => frequent.guests.includes(vmid));
-    if (!job.enabled || !isShared || keep === null || maxRetainedCount(keep) > keep.last) return [];
+    if (!job.enabled || !isShared || keep == null || maxRetainedCount(keep) > keep.last) return [];
     const historyMs = keep.last * jobIntervalMs(frequent);
     if (historyMs >= DAY_MS) return [];
     const retention =

@@ -10,7 +10,7 @@ import { allCopies } from '../../../../decide/copies/find-copies.ts';
 import { frequentStorageOf, isFrequentStorage } from '../../../../model/cluster/frequent-storage.ts';
 import { isAtLeast } from '../../../../model/cluster/node-version.ts';
 import { sentinelsIn } from '../../../../model/cluster/sentinel.ts';
-import type { BackupJob, JobChange, StorageDefinition } from '../../../../model/cluster/storage.ts';
+import type { BackupJob, JobChange, StorageWith } from '../../../../model/cluster/storage.ts';
 import { drillVmid } from '../../../../model/copies/drill.ts';
 import { preferredStandbyVmids } from '../../../../model/copies/standby.ts';
 import { backupStoragesIn, storageInCluster } from '../../../../model/inventory/backup-storages.ts';
@@ -35,10 +35,13 @@ export interface FrequentPlan {
   readonly lists: readonly StorageLists[];
 }
 
+/** A backup server's storage, below which the five-minute job gets its own. */
+export type Base = StorageWith<'location' | 'encryptionKey'>;
+
 export interface ClusterPlan {
   readonly cluster: ClusterContext;
   /** The storages below which the cluster needs an entry: to write its backups, or to restore those of another. */
-  readonly bases: readonly StorageDefinition[];
+  readonly bases: readonly Base[];
   readonly jobs: readonly JobChange[];
 }
 
@@ -89,7 +92,10 @@ export function planFrequentBackups(context: DoctorContext): FrequentPlan {
           ? bases.map((id) => storageInCluster(subject.guest, cluster.name, id))
           : [],
       );
-      const bases = (cluster.facts.storages ?? []).filter(({ storage }) => ids.includes(storage));
+      const bases = (cluster.facts.storages ?? []).flatMap(
+        ({ storage, type, location, encryptionKey = null }) =>
+          ids.includes(storage) && location !== undefined ? { storage, type, location, encryptionKey } : [],
+      );
       const own = used.filter((site) => site.cluster === cluster);
       return bases.length === 0 ? [] : [{ cluster, bases, jobs: jobChanges(cluster, own, guestsOn) }];
     }),

@@ -1,7 +1,7 @@
 /** Plans the retention for a backup job that will run more often, so that it still covers the same periods. Pure. */
 
 import { retainingRules } from '../../../../decide/backups/prune.ts';
-import type { BackupJob, Retention, StorageDefinition } from '../../../../model/cluster/storage.ts';
+import type { BackupJob, Retention, KnownStorage } from '../../../../model/cluster/storage.ts';
 import type { RetentionPolicy } from '../../../../model/inventory/inventory.ts';
 import { DAY_MS, WEEK_MS } from '../../../../util/units.ts';
 
@@ -22,9 +22,14 @@ export function retentionPolicyOf(rules: Retention): RetentionPolicy | null {
   return rules['keep-all'] === 1 || maxRetainedCount(keep) === 0 ? null : keep;
 }
 
-/** The retention that a job applies: its own, else that of its storage. */
-export function jobRetention(job: BackupJob, storages: readonly StorageDefinition[]): RetentionPolicy | null {
-  return retentionPolicyOf(job.retention ?? storages.find((s) => s.storage === job.storage)?.retention ?? {});
+/** The retention that a job applies: its own, else that of its storage. Null: none. Undefined: it is unreadable. */
+export function jobRetention(
+  job: BackupJob,
+  storages: readonly KnownStorage[],
+): RetentionPolicy | null | undefined {
+  const storage = storages.find((each) => each.storage === job.storage) ?? { retention: {} };
+  const rules = job.retention ?? storage.retention;
+  return rules && retentionPolicyOf(rules);
 }
 
 /** The maximum number of backups retained per guest. */

@@ -5,15 +5,17 @@
 
 import { isIP } from 'node:net';
 import type { GuestKind } from '../../../../model/cluster/guest-kind.ts';
-import type { BackupView, StorageDefinition } from '../../../../model/cluster/storage.ts';
+import type { BackupView, StorageWith } from '../../../../model/cluster/storage.ts';
 import { archiveOf } from '../../../../model/cluster/volid.ts';
 import { isLocalhost } from '../../../../util/address.ts';
 import { listed, shellWord } from '../../../../util/text.ts';
 
+type Directory = StorageWith<'location' | 'encryptionKey'>;
+
 /** A backup storage as one cluster uses it. */
 export interface BackupDirectory {
   readonly cluster: string;
-  readonly storage: StorageDefinition;
+  readonly storage: Directory & StorageWith<'shared'>;
   /** The guests that are backed up to this storage. */
   readonly guests: readonly { readonly vmid: number; readonly type: GuestKind }[];
   /** The ids of the jobs that write there. */
@@ -50,7 +52,7 @@ function isSameDirectory(a: BackupDirectory, b: BackupDirectory): boolean {
   return b.backups.some((backup) => archives.has(key(backup)));
 }
 
-function mayBeSameServer(a: StorageDefinition['location'], b: StorageDefinition['location']): boolean {
+function mayBeSameServer(a: Directory['location'], b: Directory['location']): boolean {
   const [own, other] = [a, b].map(({ pbs }) => pbs?.fingerprint?.toLowerCase());
   if (own !== undefined && other !== undefined) return own === other;
   return [a, b].some(({ server = '' }) => isIP(server) === 0);
@@ -71,7 +73,7 @@ export function dedicatedStorageId({
 }
 
 /** The commands that add the storage `id` on a node: the subdirectory or namespace `name` of `storage`. */
-export function addStorageCommands(storage: StorageDefinition, id: string, name: string): string[] {
+export function addStorageCommands(storage: Directory, id: string, name: string): string[] {
   const { server = '', path = '', mountPoint, pbs, directory } = storage.location;
   if (pbs === undefined) {
     const mounted = mountPoint === undefined ? '' : ` --is_mountpoint ${shellWord(mountPoint)}`;
@@ -93,7 +95,7 @@ export function addStorageCommands(storage: StorageDefinition, id: string, name:
 }
 
 /** The command that creates the namespace `name` on a Proxmox Backup Server. Directories are created automatically. */
-export function createNamespaceCommands({ location }: StorageDefinition, name: string): string[] {
+export function createNamespaceCommands({ location }: Directory, name: string): string[] {
   const { server = '', pbs, directory } = location;
   if (pbs === undefined) return [];
   const host = server.includes(':') ? `[${server}]` : server;

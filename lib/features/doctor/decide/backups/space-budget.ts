@@ -229,10 +229,10 @@ function jobsOnNode(node: string, { jobs, from, sites }: SpaceFacts): BackupJob[
   return jobs.filter(({ storage }) => storage === from || storage === own);
 }
 
-/** Null: the job never prunes. */
+/** Null: the job is not known to prune. */
 function retainedBy(job: BackupJob, { facts }: ClusterFacts): number | null {
   const keep = jobRetention(job, facts.storages ?? []);
-  return keep === null ? null : maxRetainedCount(keep);
+  return keep == null ? null : maxRetainedCount(keep);
 }
 
 /** What the jobs will add on that node until they reach their retention. A job writes before it prunes. */

@@ -54,7 +54,7 @@ export function dependenciesOf(
       ...Object.entries(nodes).flatMap(([node, { fence }]) =>
         [...new Set(fence.flatMap(hostsOfFence))].flatMap((host) => entry('fence', node, host)),
       ),
-      ...(storages ?? []).flatMap(({ storage, location }) => entry('storage', storage, location.server)),
+      ...(storages ?? []).flatMap(({ storage, location }) => entry('storage', storage, location?.server)),
       ...[...new Set(shares)].flatMap((share) => entry('share', share, serverOfShare(share))),
       ...canaries.flatMap((spec) => entry('canary', spec.label, probeHost(spec))),
     ];

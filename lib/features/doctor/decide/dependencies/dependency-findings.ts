@@ -90,7 +90,7 @@ function foreignMounts(
   { cluster, node }: Target,
 ): (Dependency & { text: string })[] {
   return (clusters[cluster]?.storages ?? [])
-    .filter(({ type, shared, location }) => type === 'dir' && shared && location.mountPoint !== undefined)
+    .filter(({ type, shared, location }) => type === 'dir' && shared && location?.mountPoint !== undefined)
     .map(({ storage }) => ({
       kind: 'storage',
       cluster,

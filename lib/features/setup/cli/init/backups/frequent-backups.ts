@@ -8,7 +8,7 @@ import { askYesNo } from '../../../../../cli/terminal/prompt.ts';
 import { jobCommand } from '../../../../../decide/backups/job-coverage.ts';
 import { FREQUENT_NAMESPACE, frequentStorageOf } from '../../../../../model/cluster/frequent-storage.ts';
 import { aclCommand } from '../../../../../model/cluster/roles.ts';
-import type { StorageDefinition } from '../../../../../model/cluster/storage.ts';
+import type { KnownStorage } from '../../../../../model/cluster/storage.ts';
 import type { Inventory } from '../../../../../model/inventory/inventory.ts';
 import type { PveApi } from '../../../../../pve/api.ts';
 import { toJson } from '../../../../../tell/formats/json.ts';
@@ -29,6 +29,7 @@ import {
 } from '../../../../doctor/decide/backups/frequent-advice.ts';
 import {
   planFrequentBackups,
+  type Base,
   type ClusterPlan,
   type FrequentPlan,
 } from '../../../../doctor/decide/backups/frequent-plan.ts';
@@ -127,10 +128,7 @@ function runAsRootText(cluster: string): string {
 }
 
 /** The storages below which the five-minute job has no entry among `definitions`. */
-function unseen(
-  bases: readonly StorageDefinition[],
-  definitions: readonly StorageDefinition[],
-): StorageDefinition[] {
+function unseen(bases: readonly Base[], definitions: readonly KnownStorage[]): Base[] {
   return bases.filter(
     (base) => !definitions.some(({ storage }) => storage === frequentStorageOf(base.storage)),
   );

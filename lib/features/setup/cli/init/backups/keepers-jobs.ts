@@ -42,7 +42,7 @@ function isAgreed(
 ): Promise<boolean> {
   const { keepsOne, guests } = planKeepers(survey, [...disabled, job]);
   const keep = keepsOne ? 1 : Math.min(...guests.map((guest) => guest.keep));
-  const policy = jobRetention(job, survey.definitions);
+  const policy = jobRetention(job, survey.definitions) ?? null;
   const history = policy === null ? 'keeps all of its archives' : `has ${retentionText(policy)}`;
   const future = job.byVmid
     ? ''

@@ -31,7 +31,7 @@ export function smallerJobAdvice(plan: KeeperPlan): string | null {
 }
 
 function variantsOf(job: BackupJob, plan: KeeperPlan): SmallerJob[] {
-  const policy = jobRetention(job, plan.survey.definitions);
+  const policy = jobRetention(job, plan.survey.definitions) ?? null;
   const fewer = [3, 2, 1].filter((keep) => policy === null || keep < maxRetainedCount(policy));
   return [null, ...fewer].flatMap((keep) => {
     const forAll = suppose(job, plan, { only: null, keep });
