@@ -60,6 +60,7 @@ const unfinishedCopy: Step = ({ home: { stage } }) => {
 };
 
 const moveConfigAside: Step = async ({ home: { stage } }) => {
+  stage.rules.destroyed({ vmid: 101, node: 'pve1' });
   const from = 'nodes/pve1/lxc/101.conf';
   const read = await stage.run(stage.lab.shell('pve1', { kind: 'read-config', path: from }));
   const sha1 = read.kind === 'ended' ? read.output.slice(0, 40) : '';
