@@ -26,8 +26,8 @@ export interface QuickPollPlan {
 
 /**
  * What quick polls have to watch. Null: a problem exists, is being counted or has not ended yet, which requires full
- * runs. Manually stopped guests are no problem. Neither is a failed node whose guests have recovered, which may stay off
- * for days, or whose guests queue for restores: the process that executes `running` decides on each of them itself.
+ * runs. Manually stopped guests are no problem. Neither is a node on which no guest should run, which may stay off
+ * for days, or one whose guests queue for restores: the process that executes `running` decides on each of them itself.
  */
 export function planQuickPolls(
   inventory: Inventory,
@@ -39,12 +39,14 @@ export function planQuickPolls(
   const guests = guestsToWatch(inventory, { state, decisions }, running);
   if (guests === null) return null;
   const old = guestsWithOldCopies({ inventory, observation, state }).flatMap((guest) => guest.old);
-  const placesOf = (copies: readonly Copy[]): Set<string> => new Set(copies.map(nodeKey));
-  const [left, inUse] = [placesOf(old), placesOf(decisions.flatMap(({ current }) => current ?? []))];
+  const inUse = new Set(
+    decisions.flatMap(({ current, verdict }) =>
+      current === null || verdict.kind === 'stopped-by-hand' ? [] : nodeKey(current),
+    ),
+  );
   const isSettled = (cluster: string, node: NodeView): boolean => {
     if (showsSignOfLife(node)) return node.online && node.apiAnswers === true;
-    const place = nodeKey({ cluster, node: node.name });
-    return guests.recovering.length > 0 || (left.has(place) && !inUse.has(place));
+    return guests.recovering.length > 0 || !inUse.has(nodeKey({ cluster, node: node.name }));
   };
   if (!views.every(({ cluster, nodes }) => nodes.every((node) => isSettled(cluster, node)))) return null;
   const oldCopies = old.filter(

@@ -31,7 +31,6 @@ const TROUBLE: Readonly<Record<string, (w: World) => unknown>> = {
   'a service fails its check': (w) => w.answers('dns', 'refused'),
   'a guest has only just recovered': (w) => w.record('dns', { successes: 1 }),
   'a guest still counts as down': (w) => w.record('dns', { down: true }),
-  'a node without protected guests is offline': (w) => w.dies('pve3'),
   'the API of a node does not respond': (w) => Object.assign(w.node('pve3'), { apiAnswers: false }),
   'there is no quorum': (w) => Object.assign(w.view, { quorate: false }),
 };
@@ -45,6 +44,10 @@ const recovered = (): World => settled().copy().dies('pve1');
 
 test('checks only the services while the failed node has nothing but old copies', () => {
   assert.deepEqual(asked(recovered()), ['dns']);
+});
+
+test('checks only the services while a node without protected guests is off', () => {
+  assert.deepEqual(asked(settled().dies('pve3')), ['dns']);
 });
 
 const LATER_TROUBLE: Readonly<Record<string, (w: World) => unknown>> = {
