@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import * as z from 'zod';
 import type { Operation } from '../../lib/model/operation.ts';
 import { openOperations } from '../../lib/state/operations.ts';
+import { openState } from '../../lib/state/store.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { trySyscall } from '../../lib/util/errors.ts';
 import { tokenSecret } from '../secrets.ts';
@@ -36,6 +37,8 @@ interface ClusterSetup {
   readonly check?: 'dns' | 'http';
   /** Default: off. */
   readonly standby?: string;
+  /** The default grace period applies to a failed node. Default: none. */
+  readonly hasGrace?: boolean;
   /** How much faster than normal the lab runs. Default: 1. */
   readonly speed?: number;
   /** The state directory. Default: beside the inventory. */
@@ -68,10 +71,22 @@ export class Cluster {
     return this.run(`check-and-failover ${SERVICE_FLAGS}`, { codes: [0, 3] });
   }
 
-  /** Resolves when the cluster reports pve1 offline. */
-  async cutPower(): Promise<void> {
-    await this.#control('kill');
-    await until('pve1 is offline', async () => (await this.#control('report')).offline);
+  /** Resolves when the cluster reports the node offline. */
+  async cutPower(node = 'pve1'): Promise<void> {
+    await this.#control(`kill/${node}`);
+    await until(`${node} is offline`, async () => (await this.#control('report')).offline);
+  }
+
+  /** Stops `app-1` as its owner would. */
+  async stopGuest(): Promise<void> {
+    await this.#control('stop');
+  }
+
+  /** When the failures of `app-1` began to count as those of its node. */
+  silentSince(): number {
+    const { streak } = openState(this.#state, { clock: systemClock }).read().containers['app-1'] ?? {};
+    if (streak?.kind !== 'silent') throw new Error('the node of app-1 is not known to have failed');
+    return streak.since;
   }
 
   /** The time spans of Proxmox VE's tasks for `app-1`. */
@@ -142,9 +157,9 @@ export async function withCluster<T>(
   }
 }
 
-/** The first failed check starts the failover: outage.ts measures the time until then. */
+/** Without `hasGrace`, the first failed check starts the failover: outage.ts measures the time until then. */
 function inventoryOf(
-  { check, standby = 'off' }: ClusterSetup,
+  { check, standby = 'off', hasGrace = false }: ClusterSetup,
   { ports, service }: Cluster,
   hosts: readonly string[],
 ): string {
@@ -170,9 +185,7 @@ nodes:
 ${nodes.join('\n')}
 defaults:
   interval: 10s
-  failureThreshold: 1
-  serviceGrace: 0s
-  nodeGrace: 0s
+${hasGrace ? '' : '  failureThreshold: 1\n  serviceGrace: 0s\n  nodeGrace: 0s'}
   backup: { storage: nas }
   failover: { auto: true, restoreStorage: local }
 containers:

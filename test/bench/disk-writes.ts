@@ -9,8 +9,8 @@ import { RESYNC_MS, syncedCopyOf } from '../../lib/state/directory/routine.ts';
 import { dateOf } from '../../lib/state/history/availability.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { DAY_MS, MINUTE_MS } from '../../lib/util/units.ts';
-import { withCluster } from './cluster.ts';
-import type { Bench } from './measure.ts';
+import { withCluster, type Cluster } from './cluster.ts';
+import type { Bench, Measure } from './measure.ts';
 
 /** The README's crontab line. */
 const CRON_LINE = 'check-and-failover --for 55s --quiet';
@@ -42,8 +42,25 @@ async function withExt4<T>(work: (dir: string, written: () => number) => Promise
   }
 }
 
+/** The idle days, each with what its owner has done before. */
+const DAYS: Readonly<Record<string, (cluster: Cluster) => Promise<void>>> = {
+  '20 healthy containers': () => Promise.resolve(),
+  'one of them stopped': (cluster) => cluster.stopGuest(),
+  'a spare node off': (cluster) => cluster.cutPower('pve3'),
+};
+
 export const diskWrites: Bench = async ({ quick }) => {
   if (quick && process.geteuid?.() !== 0) return [];
+  // Each has its own device, and mostly waits.
+  const days = Object.entries(DAYS).slice(0, quick ? 1 : undefined);
+  return Promise.all(days.map(([what, prepare]) => measureDay(what, prepare, quick)));
+};
+
+async function measureDay(
+  what: string,
+  prepare: (cluster: Cluster) => Promise<void>,
+  quick: boolean,
+): Promise<Measure> {
   const bytesPerMinute = await withExt4((dir, written) =>
     withCluster({ guests: 20, check: 'http', state: join(dir, 'state') }, async (cluster) => {
       const perMinute = async (count: number): Promise<number> => {
@@ -54,24 +71,24 @@ export const diskWrites: Bench = async ({ quick }) => {
         return (written() - before) / count;
       };
       // The first runs record the guests. No sync follows: each end of a period has the same unwritten pages.
+      await cluster.run('check-and-failover');
+      await prepare(cluster);
       assert.ok((await perMinute(3)) > 0, 'the device has counted no write');
       const usual = await perMinute(MINUTES);
       // Without their synced copies, the next run writes what is otherwise written once in RESYNC_MS.
       for (const path of ['state.json', `days/${dateOf(Date.now())}.json`])
         rmSync(syncedCopyOf(join(dir, 'state', path)));
       const synced = await perMinute(1);
-      assert.match((await cluster.run('check-and-failover')).stdout, /^20 of 20 /);
+      assert.match((await cluster.run('check-and-failover')).stdout, /^(19|20) of 20 /);
       return usual + ((synced - usual) * MINUTE_MS) / RESYNC_MS;
     }),
   );
-  return [
-    {
-      what: '20 healthy containers: writes to an ext4 device per day',
-      ours: `${Math.round(bytesPerMinute / 1024)} KiB per minute`,
-      against: '',
-      value: (bytesPerMinute * DAY_MS) / MINUTE_MS / 2 ** 20,
-      goal: GOAL_MIB,
-      unit: 'MiB',
-    },
-  ];
-};
+  return {
+    what: `${what}: writes to an ext4 device per day`,
+    ours: `${Math.round(bytesPerMinute / 1024)} KiB per minute`,
+    against: '',
+    value: (bytesPerMinute * DAY_MS) / MINUTE_MS / 2 ** 20,
+    goal: GOAL_MIB,
+    unit: 'MiB',
+  };
+}

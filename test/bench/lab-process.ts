@@ -101,8 +101,10 @@ const { ports: api } = await startLabServer({ lab, nodes, tls });
 const plugs = await startPlugs({ lab, nodes: NODES, port: 0 });
 await startServices({ lab });
 const control = createServer((request, response) => {
-  if (request.url === '/kill') lab.kill('pve1');
-  const offline = lab.events.some(({ text }) => text === 'node pve1: offline for the others');
+  const [, what, node = ''] = request.url?.split('/') ?? [];
+  if (what === 'kill') lab.kill(node);
+  if (what === 'stop') void lab.stopByHand(101);
+  const offline = lab.events.some(({ text }) => text.endsWith(': offline for the others'));
   response.end(
     JSON.stringify({
       offline,
