@@ -267,16 +267,20 @@ const TRACES: Record<keyof typeof RULES, Record<string, (isWrong: boolean) => Tr
         [[1], [300, 'down web']],
         [tell(3), tell(290, {}, { text: `web\n→ Act.\nOpen for ${isWrong ? 1 : 5} h.` })],
       ),
+    'an overstated data loss': (isWrong) =>
+      failover(news(12, `web\nData loss: ${isWrong ? '3 h' : '1 h 1 min'}.`)),
+    'a wait without the queue': (isWrong) =>
+      failover(question(`web moves to pve2 in about ${isWrong ? '20 s' : '7 min'}.`), [
+        deed({ kind: 'fail-over', subject: 'pve1' }),
+      ]),
+  },
+  understated: {
     'a denied data loss': (isWrong) =>
       failover(news(12, `web\nData loss: ${isWrong ? 'none' : '1 h 1 min'}.`)),
     'an omitted data loss': (isWrong) =>
       failover(news(12, isWrong ? 'web' : 'web\nThe changes of the last 1 h 1 min are missing.')),
     'a wrong data loss in the question': (isWrong) =>
       failover(question(`web loses ${isWrong ? '0 s' : '1 h'} of data.`)),
-    'a wait without the queue': (isWrong) =>
-      failover(question(`web moves to pve2 in about ${isWrong ? '20 s' : '7 min'}.`), [
-        deed({ kind: 'fail-over', subject: 'pve1' }),
-      ]),
   },
   restated: {
     'a downtime in the summary and in the details': (isWrong) =>

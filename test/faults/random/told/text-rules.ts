@@ -271,8 +271,12 @@ function isEarlierMove(trace: Trace, { at, text }: Told, guest: string): boolean
   );
 }
 
-/** Each downtime, data loss and waiting time is the lab's, and a failover's report states its loss. */
-export function* figures(trace: Trace): Found {
+/** No stated data loss is smaller than the lab's, and a failover's report states one. */
+export const understated = (trace: Trace): Found => wrongFigures(trace, true);
+/** Each other downtime, data loss and waiting time is the lab's. */
+export const figures = (trace: Trace): Found => wrongFigures(trace, false);
+
+function* wrongFigures(trace: Trace, ofSmallLoss: boolean): Found {
   for (const told of notifications(trace)) {
     const subjects = guestsIn(told.items.map(({ subject }) => subject).join() || told.text);
     const all = sectionsOf(told).flatMap((section) => figuresIn(section, subjects));
@@ -282,7 +286,9 @@ export function* figures(trace: Trace): Found {
       const slackMs = Math.max(LAG_MS, ms / 40);
       const fits = (own: (typeof ranges)[number]): boolean =>
         own?.some(([least, most]) => ms >= least - slackMs && ms <= most + slackMs) ?? true;
-      if (ranges.length > 0 && !ranges.some(fits))
+      const isSmallLoss =
+        /loss|backup age/.test(kind) && ranges.some((own) => own?.every(([least]) => ms < least));
+      if (ranges.length > 0 && !ranges.some(fits) && isSmallLoss === ofSmallLoss)
         yield [told.at, `the ${kind} of ${guests.join(', ')} is not ${Math.round(ms / 1000)} s`];
     }
     const hasFailedOver = told.items.some(
@@ -291,7 +297,7 @@ export function* figures(trace: Trace): Found {
         !isEarlierMove(trace, told, subject ?? '') &&
         rangesOf(trace, told, 'loss', subject ?? '') !== null,
     );
-    if (hasFailedOver && !told.items.some(isAlarm) && !all.some(({ kind }) => kind === 'loss'))
+    if (ofSmallLoss && hasFailedOver && !told.items.some(isAlarm) && !all.some(({ kind }) => kind === 'loss'))
       yield [told.at, 'the data loss is not stated'];
   }
 }
