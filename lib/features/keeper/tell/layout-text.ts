@@ -12,10 +12,11 @@ const GIB = 1024 ** 3;
 /** At the default rate, a move keeps a guest with a larger archive stopped for about ten more minutes. */
 const LARGE_BYTES = 10 * 60 * DEFAULT_COPY.bytesPerSecond;
 
-export function sizingLines({ loads }: Budget, places: readonly NodePlace[]): string[] {
+export function sizingLines({ loads, keepers }: Budget, places: readonly NodePlace[]): string[] {
   return places.map(({ node, storage, params }) => {
     const { need = 0, available = 0 } = loads.get(node) ?? {};
     const where = params === null ? storage : `${storage} (new, in ${params['path'] ?? ''})`;
+    if (keepers.size === 0) return `  ${where} stays empty until you give it more space`;
     return `  ${where} needs up to ${formatSize(need)} of the ${formatSize(Math.max(available, 0))} that ${node} can spare`;
   });
 }

@@ -84,6 +84,7 @@ export function readinessLines(diagnosed: SetupDiagnosis, standalone: boolean): 
       const names = group.map(({ name }) => name);
       return `  ${listed(names, Infinity)}: ${why}`;
     }),
+    ...(others.some(({ mode }) => mode === 'protect') ? ['  Run `proxwarden doctor` for the fixes.'] : []),
     ...(unverified.size === 0
       ? []
       : [`${unverified.size} of ${counted(all.length, 'guest')} may recover, but could not be verified:`]),
