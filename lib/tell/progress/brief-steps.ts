@@ -6,13 +6,12 @@ import { WARNING_PREFIX } from '../../model/step-note.ts';
 
 type StepDone = Extract<Event, { kind: 'step-done' }>;
 
-/** By stored name: the steps that only queue, gather evidence, or keep ProxWarden's own records. */
+/** By stored name: the steps that only gather evidence, or keep ProxWarden's own records. */
 const ROUTINE: ReadonlySet<string> = new Set([
   'preflight',
   'check config',
   'prove',
   'read back',
-  'wait for turn',
   'protect backup',
   'lift protection',
   'undo: protection',
