@@ -4,7 +4,7 @@ import { nodeStoragesOf } from '../../decide/backups/keepers.ts';
 import { copiesOf } from '../../decide/copies/find-copies.ts';
 import { copyKey, copyName } from '../../decide/copies/names.ts';
 import { staysStopped } from '../../decide/copies/old-copies.ts';
-import { removableEntries, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
+import { removableEntries, type CleanupInput, type CleanupPlan } from '../../decide/leftovers/cleanup.ts';
 import { volumeBytes } from '../../model/cluster/guest-config.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
@@ -71,25 +71,39 @@ export async function removeRedundantCopies(
       reason: 'automatic cleanup of old copies that contain no unique data',
       terms,
     });
-    const existing = seen.copies.superseded.filter((old) => !removed.includes(copyKey(old)));
-    const found = await listGuestBackups(context, due, { all: false, own: true });
-    await recordLeftBackups(
-      context,
-      due,
-      backupsOfDeletedCopies(
-        context,
-        due,
-        found,
-        existing.map(({ vmid }) => vmid),
-      ),
-      nodeStoragesOf(due, seen.observation.clusters[due.cluster]).map(({ storage }) => storage),
-    );
+    await noteLeftBackups(context, seen, removed);
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
     // Another run is already cleaning up.
     if (error instanceof LockedError) return;
     const text = `cleanup of old copies failed (${messageOf(error)}); retrying tomorrow`;
     reporter.report({ kind: 'note', level: 'warn', container: due.name, text });
+  }
+}
+
+/** `removed`: the keys of the deleted copies. */
+async function noteLeftBackups(
+  context: ActContext,
+  { guest, copies, observation }: CleanupInput,
+  removed: readonly string[],
+): Promise<void> {
+  const existing = copies.superseded.flatMap((old) => (removed.includes(copyKey(old)) ? [] : old.vmid));
+  const ownStorages = nodeStoragesOf(guest, observation.clusters[guest.cluster]).map(
+    ({ storage }) => storage,
+  );
+  try {
+    const found = await listGuestBackups(context, guest, { all: false, own: true });
+    await recordLeftBackups(
+      context,
+      guest,
+      backupsOfDeletedCopies(context, guest, found, existing),
+      ownStorages,
+    );
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    const text = `cannot list the backups of the deleted copies (${messageOf(error)})`;
+    const next = toRun(proxwarden('cleanup', guest.name, { backups: true }));
+    context.reporter.report({ kind: 'note', level: 'warn', container: guest.name, text, next });
   }
 }
 

@@ -28,6 +28,8 @@ interface Remaining {
   readonly existing: readonly number[];
   /** The storages on which the nodes keep each other's backups. */
   readonly ownStorages: readonly string[];
+  /** A kept archive stands for the original, so the wait and `--node` apply to it, even without its protection. */
+  readonly mayDeleteKept: boolean;
   /** The volids of the kept archives that a dry run would have released. */
   readonly releasing: readonly string[];
 }
@@ -41,7 +43,7 @@ export interface TemporaryBackup {
 export async function cleanUpTemporaryBackups(
   session: Session,
   guest: ProtectedGuest,
-  { existing, ownStorages, releasing }: Remaining,
+  { existing, ownStorages, mayDeleteKept, releasing }: Remaining,
   args: Args,
 ): Promise<TemporaryBackup[]> {
   const { name } = guest;
@@ -61,7 +63,7 @@ export async function cleanUpTemporaryBackups(
   );
   const released = found.backups
     .filter(({ storage, notes }) => ownStorages.includes(storage) && isKeptArchiveOf(notes, guest))
-    .filter((backup) => !backup.protected || releasing.includes(backup.volid))
+    .filter((backup) => mayDeleteKept && (!backup.protected || releasing.includes(backup.volid)))
     .map((backup) => ({ backup, remove: true, why: 'released' }))
     .filter(isSelected);
   const entries = [...ofCopies, ...released];
