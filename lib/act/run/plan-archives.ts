@@ -42,6 +42,7 @@ interface Return {
 
 interface Writes extends Return {
   readonly context: GuestContext;
+  readonly decision: Decision;
   readonly sizes: Sizes;
   readonly peaks: readonly Peak[];
 }
@@ -54,8 +55,9 @@ interface Sizes {
 /** By storage, in bytes. */
 interface Batch {
   /** What all guests write there. */
-  readonly written: ReadonlyMap<string, number>;
-  /** What the guests before this one leave there, beyond what they delete. */
+  readonly written: Map<string, number>;
+  /** What the guests before this one delete there, and by how much they leave it fuller. */
+  readonly freed: Map<string, number>;
   readonly left: Map<string, number>;
 }
 
@@ -73,17 +75,8 @@ export async function withArchivesPlanned(
   observation: Observation,
   consentOf: ((guest: ProtectedGuest) => VmidChoice) | undefined,
 ): Promise<Decision[]> {
-  const planned = new Map<Decision, Decision>();
-  const orRefuse = (decision: Decision, error: unknown): void => {
-    rethrowUnlessStepFailed(error, context.signal);
-    const text = `cannot plan the space for its archives (${messageOf(error)})`;
-    planned.set(
-      decision,
-      refusal(decision, { text, next: error.hint ?? advice`run ${proxwarden('doctor')}` }),
-    );
-  };
-  const moves = new Map<Decision, Writes>();
-  const written = new Map<string, number>();
+  const unsized = new Map<Decision, Decision>();
+  const moves: Writes[] = [];
   for (const { guest, decision } of inRecoveryOrder(context, decisions)) {
     const { action } = decision;
     if (action?.ownVmid === undefined || action.volid !== null) continue;
@@ -93,21 +86,50 @@ export async function withArchivesPlanned(
     const move = { context: { ...context, guest }, action, own: action.ownVmid, observation, accepted };
     try {
       const sizes = await archiveSizes(move.context, move);
-      const peaks = peaksOf(move, sizes);
-      moves.set(decision, { ...move, sizes, peaks });
-      for (const peak of peaks) written.set(peak.storage, (written.get(peak.storage) ?? 0) + bytesOf(peak));
+      moves.push({ ...move, decision, sizes, peaks: peaksOf(move, sizes) });
     } catch (error) {
-      orRefuse(decision, error);
+      unsized.set(decision, afterFailedRead(context, decision, error));
     }
   }
-  const batch = { written, left: new Map<string, number>() };
-  for (const [decision, move] of moves)
-    try {
-      planned.set(decision, await withPlan(decision, move, batch));
-    } catch (error) {
-      orRefuse(decision, error);
-    }
-  return decisions.map((decision) => planned.get(decision) ?? decision);
+  const planned = await planBatch(moves);
+  return decisions.map((decision) => unsized.get(decision) ?? planned.get(decision) ?? decision);
+}
+
+/** Plans the moves in their order. No archive is deleted for a guest that would not fit even after all others. */
+async function planBatch(moves: readonly Writes[]): Promise<Map<Decision, Decision>> {
+  const batch: Batch = { written: new Map(), left: new Map(), freed: new Map() };
+  for (const peak of moves.flatMap(({ peaks }) => peaks)) add(batch.written, peak.storage, bytesOf(peak));
+  const plan = (move: Writes): Promise<Decision> =>
+    withPlan(move, batch).catch((error: unknown) => afterFailedRead(move.context, move.decision, error));
+  const planned = new Map<Decision, Decision>();
+  for (const move of moves) planned.set(move.decision, await plan(move));
+  const refused = moves.filter(({ decision }) => planned.get(decision)?.kind === 'blocked');
+  if (refused.length === moves.length) return planned;
+  const hopeless: Writes[] = [];
+  for (const move of refused) {
+    const { decision } = move;
+    if ((await plan(move)).kind === 'blocked') hopeless.push(move);
+    else
+      planned.set(
+        decision,
+        refusal(decision, {
+          text: 'its archives fit only once the other guests have returned',
+          next: advice`if it is still away then, run ${proxwarden('failback', decision.container)}`,
+        }),
+      );
+  }
+  if (hopeless.length === 0) return planned;
+  return new Map([...planned, ...(await planBatch(moves.filter((move) => !hopeless.includes(move))))]);
+}
+
+function afterFailedRead({ signal }: ActContext, decision: Decision, error: unknown): Decision {
+  rethrowUnlessStepFailed(error, signal);
+  const text = `cannot plan the space for its archives (${messageOf(error)})`;
+  return refusal(decision, { text, next: error.hint ?? advice`run ${proxwarden('doctor')}` });
+}
+
+function add(totals: Map<string, number>, storage: string, bytes: number): void {
+  totals.set(storage, (totals.get(storage) ?? 0) + bytes);
 }
 
 function bytesOf({ archives, afterwards }: Peak): number {
@@ -124,20 +146,20 @@ function refusal(decision: Decision, { text, next }: SpaceRefusal): Decision {
   return stopAt(decision, 'blocked', gate, gates);
 }
 
-async function withPlan(decision: Decision, move: Writes, batch: Batch): Promise<Decision> {
-  const { context, action, own, observation, sizes, peaks } = move;
+async function withPlan(move: Writes, batch: Batch): Promise<Decision> {
+  const { context, decision, action, own, observation, sizes, peaks } = move;
   const { guest } = context;
   const view = observation.clusters[guest.cluster];
   const storages = nodeStoragesOf(guest, view);
   const isOwn = (peak: Peak): boolean => storages.some(({ storage }) => storage === peak.storage);
   const mayDelete = move.accepted !== null && decision.verdict.kind === 'healthy';
-  const rooms = new Map<string, Room>();
+  const rooms = new Map<Peak, Room>();
   for (const peak of peaks) {
     const found = isOwn(peak)
       ? await planOnNode(move, peak, batch, mayDelete ? storages : [])
       : planOnShare(move, peak, batch);
     if ('deleted' in found) {
-      rooms.set(peak.storage, found);
+      rooms.set(peak, found);
       continue;
     }
     const { over, archive } = own;
@@ -150,14 +172,17 @@ async function withPlan(decision: Decision, move: Writes, batch: Batch): Promise
           ];
     return refusal(decision, { ...found, next: joinAdvice([found.next, ...without], '; ') });
   }
-  for (const [storage, { left }] of rooms)
-    batch.left.set(storage, (batch.left.get(storage) ?? 0) + Math.max(left, 0));
+  for (const [peak, { freed }] of rooms) {
+    add(batch.freed, peak.storage, freed);
+    add(batch.left, peak.storage, bytesOf(peak) - freed);
+  }
   if (!peaks.some(isOwn)) return decision;
   const supersedes = [...rooms.values()].flatMap(({ deleted }) => deleted);
+  const tight = [...rooms.values()].some(({ isTight }) => isTight) ? { isTight: true as const } : {};
   return {
     ...decision,
     why: `${decision.why}${deletionText(supersedes)}`,
-    action: { ...action, ownVmid: { ...own, archives: { ...sizes, supersedes } } },
+    action: { ...action, ownVmid: { ...own, archives: { ...sizes, supersedes, ...tight } } },
   };
 }
 
@@ -201,20 +226,23 @@ function peaksOf(
 
 interface Room {
   readonly deleted: readonly SupersededArchive[];
-  /** The bytes by which the storage is fuller afterwards. */
-  readonly left: number;
+  readonly freed: number;
+  /** The archives of all guests do not fit there together. */
+  readonly isTight: boolean;
 }
+
+const AMPLE: Room = { deleted: [], freed: 0, isTight: false };
 
 /** The gates have checked each archive by itself. A backup server stores the data that both have only once. */
 function planOnShare({ action, observation }: Return, peak: Peak, { left }: Batch): SpaceRefusal | Room {
   const view = observation.clusters[action.target.cluster];
   const storage = view?.storages.find((each) => each.node === peak.node && each.storage === peak.storage);
   const [account, bytes] = [accountOf(storage, left.get(peak.storage)), sum(peak.archives)];
-  const room = { deleted: [], left: bytesOf(peak) };
-  if (account === null || !storage?.shared || storage.type === 'pbs' || peak.archives.length < 2) return room;
+  if (account === null || !storage?.shared || storage.type === 'pbs' || peak.archives.length < 2)
+    return AMPLE;
   const free = Math.max(spareFor(account, 'remote-backup'), 0);
   return free >= bytes
-    ? room
+    ? AMPLE
     : spaceRefusal({ ...peak, isShared: true }, { free, floor: 0, bytes, isPair: true }, []);
 }
 
@@ -225,15 +253,15 @@ function planOnShare({ action, observation }: Return, peak: Peak, { left }: Batc
 async function planOnNode(
   { context, action, accepted }: Writes,
   peak: Peak,
-  { written, left }: Batch,
+  { written, freed, left }: Batch,
   storages: readonly NodeStorage[],
 ): Promise<SpaceRefusal | Room> {
   const { node, storage, archives, afterwards, writer } = peak;
   const [place, bytes] = [{ node, storage }, sum(archives)];
   const needs = action.takes?.needs;
   const ample = await readArchiveSpace(context, place, { writer: 'backup', needs });
-  const wanted = (written.get(storage) ?? 0) * GROWTH_FACTOR - (ample.free - ample.floor);
-  if (wanted <= 0) return { deleted: [], left: bytesOf(peak) };
+  const shortage = (written.get(storage) ?? 0) * GROWTH_FACTOR - (ample.free - ample.floor);
+  if (shortage <= 0) return AMPLE;
   const now = await readArchiveSpace(context, place, { writer, needs });
   const space = { ...now, free: Math.max(now.free - (left.get(storage) ?? 0), 0) };
   const here = (await listSuperseded(context, storages)).filter(({ backup }) => backup.storage === storage);
@@ -256,6 +284,7 @@ async function planOnNode(
       next: advice`${next}; if you accept that a failure of ${action.from.node} during the failback loses all changes since the failover, run ${step} to delete the copy's last backup on ${node} first`,
     };
   }
+  const wanted = Math.max(shortage - (freed.get(storage) ?? 0), missing);
   const going = here.filter((_, index) => sizeOf(here.slice(0, index)) < wanted);
   // The first backup then replaces the archive that was copied for the restore (make-room.ts).
   const replaced = going.some(({ isLast }) => isLast) ? afterwards : 0;
@@ -265,7 +294,8 @@ async function planOnNode(
       isProtected: backup.protected,
       ...(isLast ? { last: needsLast ? ('given-up' as const) : ('kept' as const) } : {}),
     })),
-    left: bytesOf(peak) - sizeOf(going) - replaced,
+    freed: sizeOf(going) + replaced,
+    isTight: true,
   };
 }
 

@@ -40,6 +40,11 @@ test("the original's old archive gives way, even across a crash, and one cleanup
   assert.match(text.replaceAll(/\s+/g, ' '), new RegExp(`to make room, this deletes ${old.volid}`));
   assert.deepEqual([placeOf(home), exists(home, old), hasKeptArchive(home)], ['pve1/101', false, true], text);
   assert.ok(home.hasSafeBackup('cloud'), text);
+  const archive = home.archivesOf('cloud').find(({ notes }) => /kept archive/.test(notes)) ?? assert.fail();
+  archive.protected = false;
+  const early = await home.type('cleanup cloud --backups --yes cloud');
+  assert.deepEqual([early.code, exists(home, archive)], [4, true], early.text);
+  archive.protected = true;
   const { text: kept } = await home.type('cleanup cloud --now --dry-run');
   assert.match(kept, /it then stays until you delete it/);
   const { text: cleaned } = await home.type('cleanup cloud --now --backups --yes cloud');
@@ -52,14 +57,14 @@ test("the original's old archive gives way, even across a crash, and one cleanup
 
 test('one failback brings several guests home in the space of one, and retries a guest that lacked it', async (t) => {
   const other = (vmid: number, name: string) => ({ ...cloud(5, 40), vmid, name });
-  const others = [other(102, 'late'), other(103, 'wiki')];
+  const others = [other(100, 'blog'), other(103, 'wiki')];
   const home = await spaceHome(t, [256, 256], cloud(5, 40), { backupsOn: 'local', isZfs: true }, ...others);
   // Only these two have older archives at home to give up.
   await home.type('backup cloud wiki');
   await outage(home);
   await home.type('backup cloud');
-  for (const { volid, node, vmid } of home.archivesOf('late'))
-    if (node === 'pve1' && vmid === 102) {
+  for (const { volid, node, vmid } of home.archivesOf('blog'))
+    if (node === 'pve1' && vmid === 100) {
       home.stage.rules.pruned(volid);
       await home.steps(`api DELETE /nodes/pve1/storage/proxwarden-pve1/content/${encodeURIComponent(volid)}`);
     }
@@ -67,10 +72,11 @@ test('one failback brings several guests home in the space of one, and retries a
   home.fillPool('pve1', 1 - (RESERVE + 4) / home.usage('pve1', 'local-zfs').size);
   await home.steps('wait 1m');
   const { code, text } = await home.type('failback --node pve1');
-  const places = ['cloud', 'late', 'wiki'].map((name) => placeOf(home, name));
-  assert.deepEqual([code, places], [0, ['pve1/101', 'pve1/102', 'pve1/103']], text);
-  assert.match(text, /cloud will be down.*wiki will be down.*Continue\?.*late will be down.*Continue\?/);
+  const places = ['cloud', 'blog', 'wiki'].map((name) => placeOf(home, name));
+  assert.deepEqual([code, places], [0, ['pve1/101', 'pve1/100', 'pve1/103']], text);
+  assert.match(text, /cloud will be down.*wiki will be down.*Continue\?.*blog will be down.*Continue\?/);
   assert.match(text, /the archives of cloud need the space first/);
+  assert.doesNotMatch(text, /--accept-loss/);
 });
 
 test('with enough space, a failback deletes no archive', async (t) => {
@@ -128,4 +134,15 @@ test('a saved plan outlasts the writes of its guest, but deletes no archive that
   await home.steps('wait 1m');
   const { text } = await home.type(withDeletion);
   assert.equal(placeOf(home), 'pve1/101', text);
+});
+
+test('no archive is deleted for a guest that would not fit even after the others', async (t) => {
+  const large = { ...cloud(14, 40), vmid: 102, name: 'media' };
+  const home = await spaceHome(t, [256, 256], cloud(2, 40), { backupsOn: 'local', isZfs: true }, large);
+  await outage(home);
+  home.fillPool('pve1', 1 - (RESERVE + 7) / home.usage('pve1', 'local-zfs').size);
+  await home.steps('wait 1m');
+  const { text } = await home.type('failback --node pve1 --dry-run');
+  assert.match(text, /media is blocked: two archives .*--accept-loss changes:102/);
+  assert.doesNotMatch(text, /cloud is blocked|to make room/);
 });
