@@ -63,3 +63,20 @@ test('the two archives of a failback must fit on the NAS together', async (t) =>
     /two archives of about 6(\.\d)? GiB in all do not fit on nas.*--accept-loss changes:101/,
   );
 });
+
+test('an old copy that takes the space of the next failover is reported within an hour of the failback', async (t) => {
+  const home = await spaceHome(t, [128, 128], cloud(32, 40), WITH_NAS);
+  await outage(home);
+  await home.steps('wait 5m');
+  await home.poll();
+  const { text } = await home.type('failback --node pve1');
+  assert.equal(placeOf(home), 'pve1/101', text);
+  const { length } = home.messages;
+  await home.steps('wait 1h');
+  await home.work();
+  const told = home.messages.slice(length).map((each) => each.text);
+  const [, cleanup = ''] = /`proxwarden (cleanup cloud [^`]+)`/.exec(told.join()) ?? assert.fail(told.join());
+  await home.type(`${cleanup} --yes cloud`);
+  assert.match((await home.type('audit')).text, /pve2/);
+  assert.doesNotMatch((await home.type('doctor')).text, /restore-blocked/);
+});
