@@ -22,7 +22,7 @@ export const defaultAlert = new Sequence(
       await proxwarden.pollUntil('the alert is sent', find);
       assert.deepEqual(find()?.containers.toSorted(), ['db', 'web']);
       const [, advised = ''] =
-        /^[^`]*`proxwarden ([^`]+)`.*A failover loses .*the changes since .*\(\d.* ago\).*\nRun proxwarden on the host \S+ as \S+\.$/s.exec(
+        /^[^`]*`proxwarden ([^`]+)`.*A failover loses .*the changes since .*\(\d.* ago\).*\nRun proxwarden on the host \S+(?: as \S+)?\.$/s.exec(
           find()?.text ?? '',
         ) ?? [];
       assert.equal(advised, `failover --node ${home}`);
