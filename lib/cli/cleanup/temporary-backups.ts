@@ -20,7 +20,7 @@ interface Args {
   readonly dryRun: boolean;
   readonly json: boolean;
   readonly vmid: readonly number[] | undefined;
-  readonly yes: readonly string[] | undefined;
+  readonly isConfirmed: boolean;
 }
 
 interface Remaining {
@@ -81,7 +81,7 @@ export async function cleanUpTemporaryBackups(
   let removed = false;
   if (!args.backups) print(`to delete ${what}, run \`proxwarden cleanup ${name} --backups --yes ${name}\``);
   else if (args.dryRun) print(`would delete ${what}`);
-  else if (args.yes !== undefined || (await confirm(session, name, what))) {
+  else if (args.isConfirmed || (await confirm(session, name, what))) {
     const { failures } = await pruneNow(session, guest, found, entries);
     await session.reporter.end();
     if (failures.length > 0)

@@ -61,7 +61,11 @@ export function cleanupRows(plan: CleanupPlan, only: readonly number[]): Cleanup
 export function cleanupText(
   plan: CleanupPlan,
   rows: readonly CleanupRow[],
-  { columns, shown }: { readonly columns: number; readonly shown: CleanupPlan['gates'] },
+  {
+    columns,
+    shown,
+    deletesBackups = false,
+  }: { readonly columns: number; readonly shown: CleanupPlan['gates']; readonly deletesBackups?: boolean },
   archives: readonly { readonly volid: string; readonly fate: keyof typeof FATES }[] = [],
 ): string {
   const gates = shown.map(
@@ -105,7 +109,7 @@ export function cleanupText(
     ...(toDelete.length === 0
       ? []
       : [
-          `  deleting a copy also removes its firewall rules and permissions (${toDelete.map((r) => `/vms/${r.vmid}`).join(', ')}); its backups remain, and its vmid stays in backup and replication jobs`,
+          `  deleting a copy also removes its firewall rules and permissions (${toDelete.map((r) => `/vms/${r.vmid}`).join(', ')}); ${deletesBackups ? "only a job's" : 'its'} backups remain, and its vmid stays in backup and replication jobs`,
         ]),
     ...archives.map(
       ({ volid, fate }) => `  release  ${volid}, the kept archive of the original; ${FATES[fate]}`,
