@@ -13,11 +13,15 @@ import { accountOf, floorFor, spareFor, type Writer, sharesSpace } from '../../d
 import { GROWTH_FACTOR, lastArchiveBytes, nextArchiveBytes } from '../../decide/space/archive-size.ts';
 import { awaitedBytes } from '../../decide/times/forecast.ts';
 import type { StorageStatus, StorageView } from '../../model/cluster/storage.ts';
+import { storageOf } from '../../model/cluster/volid.ts';
+import { recordedArchives } from '../../model/copies/kept-archive.ts';
 import type { ResourceDemand } from '../../model/decision.ts';
 import type { TaskRecord } from '../../model/operation.ts';
 import type { UnsavedRecord } from '../../model/state/nightly.ts';
+import { proxwarden } from '../../model/steps/actions.ts';
 import { onNode, shellStep, toRun } from '../../model/steps/steps.ts';
 import { readDiskArchives, type DiskArchives } from '../../observe/backups/disk-archives.ts';
+import { advice } from '../../util/advice.ts';
 import { BlockedError, FailedError } from '../../util/errors.ts';
 import { sum } from '../../util/lists.ts';
 import { formatSize } from '../../util/units.ts';
@@ -159,9 +163,17 @@ export async function refuseBackup(
   const refusal = spaceRefusal(where, { free, floor, bytes: Math.max(bytes, temporary), temporary }, spare);
   // The backups of a move or a cleanup are no part of the guest's protection, and their operation reports the failure.
   const isOfCurrentCopy = op.kind === 'backup' || (op.kind === 'failover' && op.data.verifiedAt !== null);
-  if (isOfCurrentCopy)
-    await recordUnsaved(context, { ...refusal, bytes, temporary, pool, at: runtime.clock.now() });
-  return refusal;
+  if (!isOfCurrentCopy) return refusal;
+  const { name } = context.guest;
+  const isKeptHere = recordedArchives(context.state.read(), name).some(
+    (volid) => storageOf(volid) === place.storage,
+  );
+  const cleanup = proxwarden('cleanup', name, { now: true, backups: true });
+  const next = isKeptHere
+    ? advice`${refusal.next}; to delete the kept archive with the changes that the failover lost, run ${cleanup}`
+    : refusal.next;
+  await recordUnsaved(context, { ...refusal, next, bytes, temporary, pool, at: runtime.clock.now() });
+  return { ...refusal, next };
 }
 
 /** Null: a backup has succeeded. */

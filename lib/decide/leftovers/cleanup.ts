@@ -28,6 +28,7 @@ import { chooseBackup, summarizeRejections } from '../backups/choose.ts';
 import { contradictsHost } from '../backups/clocks.ts';
 import { backupSpaceProblem, unlistedBackupsText } from '../backups/fresh-backup.ts';
 import { knownMacs } from '../backups/identity.ts';
+import { isKnownNotToFit } from '../backups/nightly.ts';
 import { replicationObstacle } from '../backups/replicas.ts';
 import { isSameLocation, mayHaveVmid } from '../copies/clusters-and-vmids.ts';
 import { tookOverFrom, type Copies } from '../copies/find-copies.ts';
@@ -199,10 +200,12 @@ function standInBackup(
   const { backups, clusters } = observation;
   const view = clusters[current.cluster];
   if (isManual !== true || view === undefined) return null;
+  // Only a backup that was tried shows what suspend mode's temporary files need.
+  const hasLackedSpace = isKnownNotToFit(guest, { ...state.containers[guest.name], current }, view, now);
   const isInTheWay = (volid: string): boolean => {
     const place = { node: current.node, storage: storageOf(volid) };
     return hasReserve(guest, view, place)
-      ? nextArchiveRefusal({ view, backups }, current, place, 'backup') !== null
+      ? hasLackedSpace || nextArchiveRefusal({ view, backups }, current, place, 'backup') !== null
       : backupSpaceProblem(view, place.storage, current, backups) !== null;
   };
   if (!recordedArchives(state, guest.name).some(isInTheWay)) return null;

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { Archive } from '../../../lib/lab/storage/storage.ts';
 import type { Home } from '../../faults/random/homes/home.ts';
+import { setInInventory } from '../cli/owner-acts.ts';
 import { cloud, outage, placeOf, refused, spaceHome } from './space-home.ts';
 
 const RESERVE = 5;
@@ -24,6 +25,10 @@ async function returned(t: TestContext, spare: number): Promise<{ home: Home; ol
 
 function exists(home: Home, archive: Archive): boolean {
   return home.archivesOf('cloud').includes(archive);
+}
+
+function isOfReturnedGuest({ vmid, notes }: Archive): boolean {
+  return vmid === 101 && notes.includes('epoch 2');
 }
 
 function hasKeptArchive(home: Home): boolean {
@@ -47,7 +52,7 @@ test("the original's old archive gives way, even across a crash, and one cleanup
   archive.protected = true;
   const { text: kept } = await home.type('cleanup cloud --now --dry-run');
   assert.match(kept, /it then stays until you delete it/);
-  const { text: cleaned } = await home.type('cleanup cloud --now --backups --yes cloud');
+  const { text: cleaned } = await home.type('cleanup cloud --now --backups', [[/guest's name/, 'cloud']]);
   const left = home
     .archivesOf('cloud')
     .filter(({ vmid, notes }) => vmid !== 101 || /kept archive/.test(notes));
@@ -145,4 +150,29 @@ test('no archive is deleted for a guest that would not fit even after the others
   const { text } = await home.type('failback --node pve1 --dry-run');
   assert.match(text, /media is blocked: two archives .*--accept-loss changes:102/);
   assert.doesNotMatch(text, /cloud is blocked|to make room/);
+});
+
+test('the advised cleanup makes room for a first backup that lacks only the space of its temporary files', async (t) => {
+  const home = await spaceHome(t, [128, 256], cloud(5, 40), { backupsOn: 'local', isZfs: false });
+  await outage(home);
+  setInInventory(home.stage, 'cloud', 'backup.mode', 'suspend');
+  const { free } = home.usage('pve1', 'proxwarden-pve1');
+  const bytes = () => Math.round((free - 14) * 2 ** 30);
+  home.stage.lab.storages.partialArchives.add({ storage: 'proxwarden-pve1', node: 'pve1', since: 0, bytes });
+  await home.steps('wait 1m');
+  const { text } = await home.type('failback cloud');
+  await home.work();
+  assert.deepEqual(
+    [placeOf(home), home.archivesOf('cloud').some(isOfReturnedGuest)],
+    ['pve1/101', false],
+    text,
+  );
+  const advised = /`proxwarden (cleanup cloud --now --backups)`/.exec(
+    home.messages.map((each) => each.text).join(),
+  );
+  const cleanup = await home.type(`${advised?.[1] ?? assert.fail(text)} --yes cloud`);
+  assert.equal(cleanup.code, 0, cleanup.text);
+  await home.steps('wait 1m');
+  const backup = await home.type('backup cloud');
+  assert.ok(home.archivesOf('cloud').some(isOfReturnedGuest), backup.text);
 });
