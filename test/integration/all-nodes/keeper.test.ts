@@ -266,8 +266,10 @@ test('cleanup names the archive of the original that it releases', async (t) => 
   await play('run failback web --original-vmid --yes', 'expect exit 0', 2, 'run cleanup web --now --yes web');
   const kept = play.stage.lab.storages.archives.filter(({ notes }) => notes.includes('kept archive'));
   assert.equal(kept.length, 1);
-  assert.ok(play.stage.log.recent().includes('pvesm free proxwarden-pve1:'), play.stage.log.recent());
-  assert.doesNotMatch(play.stage.log.recent(), /retention|--backups|pvesm free proxwarden-\S+1000101/);
+  assert.match(play.stage.log.recent(), /to delete the released archive proxwarden-pve1:.*web --backups/);
+  assert.doesNotMatch(play.stage.log.recent(), /retention|pvesm free/);
+  await play('run cleanup web --backups --yes web', 'expect exit 0');
+  assert.ok(!play.stage.lab.storages.archives.some((archive) => kept.includes(archive)));
 });
 
 test('a failover gives no all-clear for a backup that is not copied, but its arrival does', async (t) => {

@@ -143,7 +143,7 @@ test('init names a smaller job that protects more guests, and leaves the change 
   const home = await archiveHome(
     t,
     {
-      containers: [ct(101, 'web', 'pve1', 5), ct(102, 'dns', 'pve2', 5), ct(103, 'cloud', 'pve1', 28)],
+      containers: [ct(101, 'web', 'pve1', 5), ct(102, 'dns', 'pve2', 5), ct(103, 'cloud', 'pve1', 36)],
       jobs: [{ id: 'week', storage: 'local', prune: { 'keep-last': 7 } }],
     },
     { pool: 50 },
