@@ -113,7 +113,7 @@ export function createNotifier({
       composeMessage(notices, runtime.clock.now(), open),
       host ?? ownHost(),
       runsOnAllNodes,
-      runtime.account,
+      runtime.account?.(),
     );
     const message = isProgram(target) ? whole : { ...whole, text: withoutLogDetails(whole.text) };
     if (target.via.kind === 'proxmox') return { ...message, severity: severityOf(notices) };
