@@ -6,7 +6,7 @@ import { adviceViolations } from '../../support/harness/advice-rule.ts';
 
 const CASES: readonly (readonly [advice: string, fault: RegExp])[] = [
   ['run `proxwarden failback web --despite-pause`', /does not parse/],
-  ['run `proxwarden failover --node pve1 --planned`', /does not parse/],
+  ['run `proxwarden failover web --planned --confirm-off pve1`', /does not parse/],
   ['make sure that pve1 is powered off, then run `proxwarden failover --node home/pve1`', /only itself/],
   ['run `pct set 101 --onboot 0` on pve1', /pve1 is off/],
   ['run `pct set 101 --onboot 0` on its node', /pve1 is off/],
