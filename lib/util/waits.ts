@@ -18,6 +18,8 @@ const waits = {
   /** Something that makes others wait: a lock, a name server. */
   cause: new Set<Wait>(),
   other: new Set<Wait>(),
+  /** One of many requests to Proxmox VE. */
+  request: new Set<Wait>(),
   /** A guest's check, one of many. It ranks last, because a failed node would explain the wait. */
   check: new Set<Wait>(),
 };
@@ -49,7 +51,19 @@ export async function waitingFor<T>(what: string, work: Promise<T>, kind?: Kind)
 
 /** Names the longest wait: `waiting for pve1 to answer (3 s)`; null: there is none, or not for a second yet. */
 export function waitText(): string | null {
-  for (const those of Object.values(waits)) {
+  return longestOf(Object.values(waits));
+}
+
+/**
+ * Like `waitText`, without single requests and checks. An operation keeps sending those to its failed node and its stopped
+ * guest, and expects no response.
+ */
+export function stepWaitText(): string | null {
+  return longestOf([waits.cause, waits.other]);
+}
+
+function longestOf(kinds: readonly ReadonlySet<Wait>[]): string | null {
+  for (const those of kinds) {
     const [oldest] = those;
     const ms = oldest === undefined ? 0 : uptimeMs() - oldest.since;
     if (oldest !== undefined && ms >= SHORT_MS)

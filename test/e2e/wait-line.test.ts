@@ -7,7 +7,7 @@ import { before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { thisProcess } from '../../lib/state/lock/owner.ts';
 import { releaseTicket } from '../../lib/state/lock/tickets.ts';
-import { beginWait, waitText } from '../../lib/util/waits.ts';
+import { beginWait, stepWaitText, waitText } from '../../lib/util/waits.ts';
 import { haveTerminal, talk, type Talk } from '../support/e2e/pty.ts';
 import { openStage, told, type Stage } from '../support/e2e/stage.ts';
 
@@ -58,12 +58,13 @@ describe('the wait line', { skip: !haveTerminal && 'needs `script` to create a t
   });
 
   test('shows the cause of other waits first, and omits short waits', async () => {
-    const over = [beginWait('dns to respond', 'check'), beginWait('pve1.lan to respond')];
+    const over = [beginWait('dns to respond', 'check'), beginWait('pve1.lan to respond', 'request')];
     assert.equal(waitText(), null);
     over.push(beginWait('the DNS lookup of pve1.lan', 'cause'));
     await sleep(1050);
     const texts = over.toReversed().map((end) => {
       const text = waitText();
+      assert.equal(stepWaitText(), text?.includes('DNS') === true ? text : null, 'a step names no request');
       end();
       return text;
     });

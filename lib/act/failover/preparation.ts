@@ -34,9 +34,9 @@ export function preparationSteps(
   const prove: Step = {
     name: 'prove',
     run: async (c) => {
-      const { note, isOff } = await proveOtherCopiesOff(c, action);
+      const { note, isOff, isCertain } = await proveOtherCopiesOff(c, action);
       onProven(isOff);
-      return note;
+      return isCertain ? note : { note, isNotable: true };
     },
   };
   const leave = action.sourceAlive ? leaveOnlineNode : leaveFailedNode;

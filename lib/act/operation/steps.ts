@@ -7,10 +7,11 @@
 import { isUnanswered } from '../../decide/proof/failed-reads.ts';
 import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
 import type { ClusterView } from '../../model/cluster/observation.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import type { Target, ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation, StepRecord } from '../../model/operation.ts';
 import { hasTakenOver } from '../../model/phase.ts';
-import { notedAs, type StepNote } from '../../model/step-note.ts';
+import { isNotable, notedAs, type StepNote } from '../../model/step-note.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { readQuorum } from '../../pve/quorate.ts';
 import { withNext } from '../../util/advice.ts';
@@ -56,11 +57,12 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
   }
   operations.save(op);
   reporter.report({ kind: 'step-started', operation: op.id, container: op.container, step: step.name });
+  let reported: StepNote;
   try {
     const run = (): Promise<StepNote> => withHeartbeat(context, () => step.run(context, record));
     // Keep retrying unresponsive addresses until the copy's start has been requested.
     const { timeouts } = context;
-    const reported = await (timeouts === undefined || hasTakenOver(op) ? run() : timeouts.during(run));
+    reported = await (timeouts === undefined || hasTakenOver(op) ? run() : timeouts.during(run));
     Object.assign(record, notedAs(reported));
   } catch (error) {
     rethrowIfResumable(error, context.signal);
@@ -87,6 +89,7 @@ export async function runStep(context: OperationContext, step: Step): Promise<vo
     step: step.name,
     note: withNext({ text: record.note, next: record.next }),
     ...(record.result === 'skipped' ? { skipped: true } : {}),
+    ...(isNotable(reported) ? { [INTERNAL]: { isNotable: true } } : {}),
   });
 }
 

@@ -15,6 +15,7 @@ import type { OperationContext } from '../operation/steps.ts';
 /**
  * Proves from fresh reads that no other copy is running. Throws BlockedError with the missing evidence. `at`: the time
  * of the oldest read (epoch ms). `answers`: the source's node is online. `isOff`: that node is fenced.
+ * `isCertain`: no copy is only probably off.
  */
 export async function proveOtherCopiesOff(
   context: OperationContext,
@@ -24,6 +25,7 @@ export async function proveOtherCopiesOff(
   readonly at: number;
   readonly answers: boolean;
   readonly isOff: boolean;
+  readonly isCertain: boolean;
 }> {
   const { guest, inventory, runtime, state } = context;
   const observeOptions = { neighbours: true, backups: false };
@@ -42,6 +44,7 @@ export async function proveOtherCopiesOff(
   const now = runtime.clock.now();
   const message: string[] = [];
   let isOff = false;
+  let isCertain = true;
   for (const other of othersIn(observation)) {
     const proof = proofOf({
       copy: other,
@@ -57,6 +60,7 @@ export async function proveOtherCopiesOff(
         hint: joinAdvice(stepsToRaiseProof(proof, guest.failover), '; '),
       });
     message.push(text);
+    isCertain &&= proof.level > 1;
     if (other === action.from) isOff = proof.level === 3;
   }
   const view = observation.clusters[action.from.cluster];
@@ -65,5 +69,6 @@ export async function proveOtherCopiesOff(
     at: view?.at ?? 0,
     answers: view !== undefined && isNodeOnline(view, action.from.node),
     isOff,
+    isCertain,
   };
 }

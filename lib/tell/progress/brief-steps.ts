@@ -1,6 +1,7 @@
 /** Which steps get a line without `--verbose`. The journal, the JSON and the log of a CI job have all of them. Pure. */
 
 import type { Event } from '../../model/events.ts';
+import { INTERNAL } from '../../model/internal.ts';
 import { splitStepName } from '../../model/step-names.ts';
 import { WARNING_PREFIX } from '../../model/step-note.ts';
 
@@ -19,7 +20,8 @@ const ROUTINE: ReadonlySet<string> = new Set([
 ]);
 
 /** Whether the step has changed nothing that an operator would notice, and has nothing to warn of. */
-export function isRoutine({ step, note }: StepDone): boolean {
+export function isRoutine({ step, note, [INTERNAL]: internal }: StepDone): boolean {
+  if (internal?.isNotable === true) return false;
   return ROUTINE.has(splitStepName(step).name) && !note.startsWith(WARNING_PREFIX);
 }
 

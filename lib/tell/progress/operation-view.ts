@@ -12,6 +12,7 @@ interface Result {
   readonly kind: 'done' | 'failed' | 'skipped' | 'unstarted' | 'cut';
   readonly note: string;
   readonly tookMs?: number | undefined;
+  readonly isNotable?: boolean;
 }
 
 type Task = ListrTaskWrapper<unknown, typeof DefaultRenderer, typeof SimpleRenderer>;
@@ -22,7 +23,7 @@ export interface OperationView {
   /** The current or next step; undefined if none is left. */
   next(): string | undefined;
   show(step: string, text: string): void;
-  /** Shows what the current step waits for, unless the step reports its own progress. */
+  /** Call this regularly. Shows what a step that lasts is waiting for, unless it reports its own progress. */
   hint(text: string): void;
   finish(step: string, result: Result): void;
   /** Removes the steps that have succeeded without a warning or a command for the operator. */
@@ -39,6 +40,8 @@ interface Slot {
   readonly result: Promise<Result>;
   readonly settle: (result: Result) => void;
   begun: boolean;
+  /** The step was already running at the last hint. */
+  lasts: boolean;
   settled: boolean;
   /** The step reports its own progress. */
   progresses: boolean;
@@ -51,10 +54,11 @@ const MARGIN = 10;
 /** Lines reserved for unplanned steps, such as another target or a rollback. */
 const EXTRA = 40;
 
+/** `brief`: a step appears only once it lasts or has a result, since many planned steps have nothing to do. */
 export function createOperationView(
   title: string,
   planned: readonly string[],
-  terminal: TerminalInfo,
+  { brief, ...terminal }: TerminalInfo & { readonly brief: boolean },
 ): OperationView {
   const slots = new Map<string, Slot>(planned.map((name) => [name, createSlot(name)]));
   const first = [...slots.values()];
@@ -76,7 +80,7 @@ export function createOperationView(
     for (const name of names) {
       const slot = slots.get(name);
       slot?.settle({
-        kind: rest === 'skipped' ? rest : slot.begun ? 'cut' : 'unstarted',
+        kind: rest === 'cut' && slot.begun ? rest : rest === 'cut' && !brief ? 'unstarted' : 'skipped',
         note: 'not started',
       });
     }
@@ -98,7 +102,9 @@ export function createOperationView(
     },
     hint(text) {
       const slot = [...slots.values()].find((candidate) => candidate.begun && !candidate.settled);
-      if (slot?.progresses === false) slot.show(text);
+      if (slot === undefined) return;
+      if (slot.lasts && !slot.progresses) slot.show(text);
+      slot.lasts = true;
     },
     finish: (step, result) => (slots.get(step) ?? extra(step)).settle(result),
     collapse,
@@ -111,14 +117,14 @@ export function createOperationView(
       return task.newListr(
         [
           ...first.map((slot): ListrTask<unknown, typeof DefaultRenderer> => ({
-            title: fitToWidth(slot.label, terminal),
+            ...(brief ? {} : { title: fitToWidth(slot.label, terminal) }),
             task: (_, step) => drawStep(slot, step, terminal, collapsed),
           })),
           ...places.map(({ taken }): ListrTask<unknown, typeof DefaultRenderer> => ({
             async task(_, step) {
               const slot = await taken;
               if (slot === null) return;
-              step.title = fitToWidth(slot.label, terminal);
+              if (!brief) step.title = fitToWidth(slot.label, terminal);
               await drawStep(slot, step, terminal, collapsed);
             },
           })),
@@ -138,7 +144,7 @@ async function drawStep(
 ): Promise<void> {
   slot.show = (text) => (task.title = fitToWidth(`${slot.label} ${text}`.trimEnd(), terminal));
   if (slot.text !== '') slot.show(slot.text);
-  const { kind, note, tookMs } = await slot.result;
+  const { kind, note, tookMs, isNotable = false } = await slot.result;
   // Listr2 does not draw a task without a title.
   const hide = (): void => void delete task.task.title;
   if (kind === 'skipped') return hide();
@@ -152,7 +158,7 @@ async function drawStep(
     terminal,
   );
   if (kind !== 'done') throw new Error(task.title);
-  if (!/warning:|`/.test(note)) void collapsed.then(hide);
+  if (!isNotable && !/warning:|`/.test(note)) void collapsed.then(hide);
 }
 
 function createSlot(name: string): Slot {
@@ -167,6 +173,7 @@ function createSlot(name: string): Slot {
       resolve(outcome);
     },
     begun: false,
+    lasts: false,
     settled: false,
     progresses: false,
     text: '',

@@ -3,7 +3,7 @@
 import { SLOT_WAIT_STEP } from '../../act/operation/restore-slot.ts';
 import type { Event, Reporter } from '../../model/events.ts';
 import { INTERNAL } from '../../model/internal.ts';
-import { waitText } from '../../util/waits.ts';
+import { stepWaitText } from '../../util/waits.ts';
 import { isRoutine } from './brief-steps.ts';
 import { bar, formatEvent, operationTitle } from './format.ts';
 import { createOperationView, type OperationView, type TerminalInfo } from './operation-view.ts';
@@ -38,8 +38,8 @@ export function stepsReporter({
 
   /** Shows what an operation is waiting for, but only if it runs alone: otherwise the wait cannot be attributed. */
   function hint(): void {
-    const [only, another] = drawings.values();
-    if (another === undefined) only?.hint(waitText() ?? '');
+    const text = drawings.size === 1 ? stepWaitText() : null;
+    for (const drawing of drawings.values()) drawing.hint(text ?? '');
   }
 
   function open(event: Extract<Event, { kind: 'operation-started' | 'operation-resumed' }>): void {
@@ -49,7 +49,7 @@ export function stepsReporter({
       event.kind === 'operation-started'
         ? operationTitle(event, brief)
         : (formatEvent(event, brief) ?? event.operation);
-    const drawing = createOperationView(title, event.steps, terminal);
+    const drawing = createOperationView(title, event.steps, { ...terminal, brief });
     if (screen === null) {
       screen = openTaskList(terminal, drawn);
       drawn = screen.drawn;
@@ -59,7 +59,7 @@ export function stepsReporter({
     if (!screen.take(drawing)) return hold(event);
     if (event.kind === 'operation-resumed')
       for (const step of event.steps.slice(0, event.steps.indexOf(event.after) + 1))
-        drawing.finish(step, { kind: 'done', note: 'done earlier' });
+        drawing.finish(step, { kind: brief ? 'skipped' : 'done', note: 'done earlier' });
     drawings.set(event.operation, drawing);
   }
 
@@ -96,7 +96,8 @@ export function stepsReporter({
     const begunAt = stepBegunAt.get(operation);
     stepBegunAt.delete(operation);
     const tookMs = begunAt === undefined ? undefined : now() - begunAt;
-    drawings.get(operation)?.finish(step, { kind: isHidden ? 'skipped' : 'done', note, tookMs });
+    const isNotable = event[INTERNAL]?.isNotable === true;
+    drawings.get(operation)?.finish(step, { kind: isHidden ? 'skipped' : 'done', note, tookMs, isNotable });
   }
 
   function report(event: Event): void {

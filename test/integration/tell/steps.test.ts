@@ -175,6 +175,20 @@ test('the steps of a single failover stay on the screen with their times, apart 
   ]);
 });
 
+test('without --verbose, a step appears only if it has a result, or lasts', async () => {
+  const events = [
+    { ...EVENTS['operation-started'], steps: ['hooks before', 'retire', 'restore', 'hooks after'] },
+    step('hooks before', 'step-started'),
+    { ...EVENTS['step-done'], step: 'hooks before', skipped: true as const },
+    step('retire', 'step-started'),
+    step('retire', 'step-done'),
+    step('restore', 'step-started'),
+  ];
+  const { screen } = await draw(events, { brief: true, staysMs: 1500 });
+  assert.doesNotMatch(screen, /hooks/);
+  assert.match(screen, /disable autostart \[1 s\]: restored\n[^\n]* restore\n/);
+});
+
 test('without --verbose, a finished operation of several keeps only its warnings, and a failed one all its steps', async () => {
   const warned = { ...EVENTS['step-done'], step: 'backup', note: 'warning: no space' };
   const { lines, screen } = await draw(BATCH.toSpliced(-1, 0, warned), { brief: true });

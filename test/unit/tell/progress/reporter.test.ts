@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Event } from '../../../../lib/model/events.ts';
+import { INTERNAL } from '../../../../lib/model/internal.ts';
 import { createReporter, type ReporterOptions } from '../../../../lib/tell/progress/reporter.ts';
 import { EVENTS, IDLE } from '../../../integration/tell/events.ts';
 import { NOW } from '../../../support/decide/parts.ts';
@@ -134,6 +135,13 @@ test('the default output has a line only for the steps that change something or 
   ]);
   for (const options of [{}, { brief: true, json: true }, { brief: true, level: 'debug' }] as const)
     assert.equal(shown(options).length, steps.length);
+});
+
+test('the default output shows a routine step whose note is notable', () => {
+  const { reporter, lines } = recorder({ brief: true });
+  const note = 'CT 101 is probably off';
+  reporter.report({ ...EVENTS['step-done'], step: 'prove', note, [INTERNAL]: { isNotable: true } });
+  assert.match(lines.join(), /dns: verify source is off: CT 101 is probably off$/);
 });
 
 test('the end of an operation does not repeat why its rollback failed, but keeps new information', () => {
