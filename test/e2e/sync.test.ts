@@ -115,7 +115,7 @@ export MERGE=$(cut -d' ' -f5 /proc/$$/stat)\ngit -c filter.stop.smudge='${isBetw
     }
     await sync();
     assert.deepEqual([guests(), git(clone, 'status', '--short')], [['db', 'www'], '']);
-    assert.equal(titles()?.at(-1), 'inventory commit was applied');
+    assert.match(titles()?.at(-1) ?? '', /inventory commit was applied$/);
   });
 
 // Every Debian has these users. `daemon` runs the service.

@@ -4,6 +4,7 @@
  */
 
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { State } from '../../model/state/state.ts';
 import { proxwarden } from '../../model/steps/actions.ts';
 import { textOf } from '../../util/advice.ts';
 import { formatDuration } from '../../util/units.ts';
@@ -41,6 +42,14 @@ export function countLifetimeMs(
 /** The time (ms) between runs, ignoring the longest gap; null: there were not enough runs. */
 export function measuredIntervalMs(runs: readonly number[]): number | null {
   return gaps(runs).toSorted((a, b) => b - a)[1] ?? null;
+}
+
+/** The time (ms) between two polls of a guest: its `interval`, unless ProxWarden runs less often. */
+export function pollIntervalMs(
+  { intervalMs }: Pick<ProtectedGuest, 'intervalMs'>,
+  { everyMs, recentRuns }: Pick<State, 'everyMs' | 'recentRuns'>,
+): number {
+  return Math.max(intervalMs, everyMs ?? measuredIntervalMs(recentRuns) ?? 0);
 }
 
 /** Warns that a failure is detected later than `interval` suggests if runs occur every `everyMs`; null: it is not. */

@@ -5,7 +5,7 @@ import { gatesFor } from '../../decide/gate.ts';
 import { fenceBackoffMs } from '../../decide/gates/may-fence.ts';
 import { busyGraceLeftMs } from '../../decide/health/activity.ts';
 import { crashGraceEnd, graceLeftMs } from '../../decide/health/grace.ts';
-import { measuredIntervalMs } from '../../decide/health/poll-rate.ts';
+import { pollIntervalMs } from '../../decide/health/poll-rate.ts';
 import { startGraceLeftMs } from '../../decide/health/start-times.ts';
 import { requiredLevel } from '../../decide/proof/proof.ts';
 import { fencesOf } from '../../model/cluster/node-key.ts';
@@ -87,7 +87,7 @@ function timeLeftMs(
   now: number,
 ): number {
   const { streak, failures, countedAt, undone } = record;
-  const pollMs = Math.max(guest.intervalMs, state.everyMs ?? measuredIntervalMs(state.recentRuns) ?? 0);
+  const pollMs = pollIntervalMs(guest, state);
   // A late poll counts only once.
   const countMs =
     Math.max(countedAt ?? now, now - pollMs) + (guest.failureThreshold - failures) * pollMs - now;

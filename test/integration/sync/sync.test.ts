@@ -31,7 +31,10 @@ test('a commit is applied, and names the guests that gain and lose protection', 
   assert.deepEqual([guests(), revision()], [['web'], undefined]);
   assert.match(await sync(), /Lost protection: web\. Gained protection: db\./);
   assert.equal(await sync(0, '--quiet'), '');
-  assert.deepEqual([guests(), revision(), titles()], [['db'], { commit, edited: false }, [APPLIED]]);
+  assert.deepEqual(
+    [guests(), revision(), titles()],
+    [['db'], { commit, edited: false }, [`web is no longer protected: ${APPLIED}`]],
+  );
   assert.equal(git(clone, 'status', '--short', '--branch'), '## main...origin/main');
 });
 
@@ -68,7 +71,7 @@ test('rewound or rewritten history is refused until it is accepted', async (t) =
   follow(output);
   await sync();
   assert.deepEqual(guests(), ['dns', 'web']);
-  assert.deepEqual(titles(), [APPLIED, REFUSED, APPLIED]);
+  assert.deepEqual(titles(), [APPLIED, REFUSED, `db is no longer protected: ${APPLIED}`]);
 });
 
 test('local edits are shown at once, kept, and validated together with the commit', async (t) => {

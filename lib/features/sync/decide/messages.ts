@@ -119,21 +119,24 @@ export function switchMessage(before: SyncRecord, after: SyncRecord): SyncMessag
   if (applying?.commit === after.commit) return applying.isSilent === true ? null : applying.message;
   const lost = (before.protected ?? []).filter((name) => after.protected?.includes(name) === false);
   const [text] = before.commit === after.commit ? [] : sentence('Lost protection', lost);
-  return text === undefined ? null : appliedMessage(after.commit, { text, level: 'warning' }, after.ranAt);
+  return text === undefined
+    ? null
+    : appliedMessage(after.commit, { text, lost, level: 'warning' }, after.ranAt);
 }
 
 export function appliedMessage(
   commit: string,
-  { level, text }: Pick<ProtectionChange, 'level' | 'text'>,
+  { level, text, lost }: Pick<ProtectionChange, 'level' | 'text' | 'lost'>,
   at: number,
 ): SyncMessage {
+  const loss = `${listed(lost)} ${lost.length === 1 ? 'is' : 'are'} no longer protected`;
   return {
     at,
     event: commit,
     isWarning: level === 'warning',
-    title: `inventory commit ${shortCommit(commit)} was applied`,
+    title: `${lost.length === 0 ? '' : `${loss}: `}inventory commit ${shortCommit(commit)} was applied`,
     text,
-    ...(level === 'warning' ? { next: 'if you did not intend the change below, revert that commit' } : {}),
+    ...(level === 'warning' ? { next: 'nothing to do if you meant that; otherwise revert the commit' } : {}),
   };
 }
 
