@@ -19,6 +19,9 @@ const Jobs = z.object({ data: z.array(z.record(z.string(), z.unknown())) });
 /** The last summary of `init`, and what follows it. */
 const READY = /.*\b(\d+) of \d+ guests? (?:is|are) ready(.*)/;
 
+const ASKS_FOR_VERIFICATION =
+  /its archive (\S+) is not verified[^→]*→[^→]*verify that archive on the backup server/g;
+
 /** The free GiB at which a restore is stopped. */
 const POOL_STOP = 2;
 
@@ -217,6 +220,8 @@ class Life {
       const { node: full } = home.layout.extras?.fullPool ?? {};
       if (full !== undefined && new RegExp(`free \\S+ \\S+ on [^;]*${full}`, 'i').test(text))
         home.otherData = 0;
+      for (const [, volid = ''] of text.matchAll(ASKS_FOR_VERIFICATION))
+        home.stage.lab.storages.verify(volid, 'ok');
       // As a last step, the owner gives up an original that cannot be archived.
       const losses =
         attempt < 2 ? [] : text.matchAll(/`proxwarden\s+(failback\s+\S+\s+--accept-loss\s+changes:\d+)`/g);
