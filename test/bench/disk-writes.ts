@@ -53,7 +53,10 @@ export const diskWrites: Bench = async ({ quick }) => {
   if (quick && process.geteuid?.() !== 0) return [];
   // Each has its own device, and mostly waits.
   const days = Object.entries(DAYS).slice(0, quick ? 1 : undefined);
-  return Promise.all(days.map(([what, prepare]) => measureDay(what, prepare, quick)));
+  const measures = days.map(([what, prepare]) => measureDay(what, prepare, quick));
+  // A failure must not end the process while the others have their devices mounted.
+  await Promise.allSettled(measures);
+  return Promise.all(measures);
 };
 
 async function measureDay(

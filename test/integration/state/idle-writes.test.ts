@@ -9,6 +9,8 @@ import { openState } from '../../../lib/state/store.ts';
 import { playHome, type StoryStep } from '../../support/harness/one-guest.ts';
 
 const CRON = 'cron 2 --for 55s --quiet';
+/** With this threshold, each poll prepares a failover of a stopped guest, and so reads more than usual. */
+const ENTRY = "interval: 10s, failureThreshold: 1, checks: [http: 'http://10.0.0.101/']";
 
 /** The steps, followed by a check of the files that they have synced. */
 function syncing(t: TestContext, steps: StoryStep[], check: (files: string[]) => void): StoryStep[] {
@@ -35,7 +37,7 @@ for (const [what, ...steps] of [
   ['a node with a stopped guest that is off', 'stop 101 by hand', 'cron 2', 'shutdown pve1'],
 ] as const)
   test(`${what} is synced when it begins, and not while it lasts`, (t) =>
-    playHome({ entry: "interval: 10s, checks: [http: 'http://10.0.0.101/']" }, [
+    playHome({ entry: ENTRY }, [
       'cron 2',
       ...syncing(t, [...steps, 'cron 2'], (files) => assert.match(files.join(), /state\.json/)),
       'cron 6',
