@@ -40,7 +40,7 @@ export function leftoverNotes(
       ...(archives.length === 0
         ? []
         : [
-            `the original's data is kept in ${listed(archives, Infinity)}, with any changes that no later copy has`,
+            `the original's data is kept in ${archives.length === 1 ? listed(archives) : counted(archives.length, 'archive')}, with any changes that no later copy has`,
           ]),
       `to clean up, ${waitMs > 0 ? `wait ${formatSpan(waitMs)} and ` : ''}run ${textOf(proxwarden('cleanup', names, { backups: true }))}${place}`,
     ];
