@@ -1,23 +1,27 @@
 /** Determines whether a node's return has outdated the last daily check. Pure. */
 
 import type { State } from '../../model/state/state.ts';
+import { MINUTE_MS } from '../../util/units.ts';
 
 /** The time that a node gets to start its API, mount its storages and start its guests. */
 const SETTLE_MS = 120_000;
+/** The same if no alert waits for the result. A storage in a guest may take this long to return. */
+const UNHURRIED_MS = 15 * MINUTE_MS;
 
 /**
- * When (epoch ms) the daily check is repeated because a node has returned since; null: its result still applies. A
- * return can only remove obstacles, so a check that has found none is not repeated.
+ * When (epoch ms) the daily check is repeated because a node has returned since; null: its result still applies, or
+ * it has none.
  */
 export function recheckTime(
   { ahead, returned }: Pick<State, 'ahead' | 'returned'>,
   now: number,
 ): number | null {
-  if (ahead === null) return null;
+  if (ahead === null || (ahead.found.length === 0 && ahead.ifNodeDies === undefined)) return null;
   const outcomes = Object.values(ahead.ifNodeDies ?? {});
-  if (ahead.found.length === 0 && !outcomes.includes('blocked') && !outcomes.includes('by-hand')) return null;
+  const hasObstacle = ahead.found.length > 0 || outcomes.includes('blocked') || outcomes.includes('by-hand');
+  const delayMs = hasObstacle ? SETTLE_MS : UNHURRIED_MS;
   // A return in the future was recorded before the clock was set back.
-  const times = Object.values(returned ?? {}).flatMap(({ at }) => (at <= now ? [at + SETTLE_MS] : []));
+  const times = Object.values(returned ?? {}).flatMap(({ at }) => (at <= now ? [at + delayMs] : []));
   const settledAt = Math.max(0, ...times);
   return settledAt > ahead.at ? settledAt : null;
 }

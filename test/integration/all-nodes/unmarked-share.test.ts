@@ -60,6 +60,8 @@ test('init gives each node its own path, and none that another user can replace'
     backups: [101, 102].map((vmid) => ({ vmid, storage: 'data', age: '4h' })),
   });
   assert.match((await run('init', PHONE)).text, /2 of 2 guests are ready/);
+  await stage.command(['check-and-failover']);
+  assert.match((await run('status')).text, /2 of 2 guests are protected/);
   const created = stage.labs.calls.filter((call) => /^POST \S*\/storage /.test(call)).join('\n');
   for (const node of NODES) assert.match(created, new RegExp(`path=/var/lib/local/proxwarden-${node}\\b`));
 });

@@ -123,6 +123,21 @@ for (const [fences, more] of [
       },
     ]));
 
+test('the prediction is renewed after a reboot, once the node has had time to settle', () =>
+  playHome({ ...AUTOMATIC, world: NIGHTLY }, [
+    ...DAY.with(-1, 'cron 2'),
+    'kill pve3',
+    'cron 2',
+    'revive pve3',
+    'cron 5',
+    'run status',
+    'expect said /not checked since pve3 returned/',
+    'wait 12m',
+    'cron 2',
+    'run status',
+    'expect said /1 of 1 guest is protected/',
+  ]));
+
 test('a plug that does not respond still requires action', () =>
   playHome({ ...AUTOMATIC, world: NIGHTLY }, [
     'plugs silent',
