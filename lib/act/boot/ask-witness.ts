@@ -30,10 +30,11 @@ export async function askWitness(context: ActContext): Promise<BackupSearch | nu
     return lone && searchBackups(context, { ...lone, absent: [{ ...lone, node: lone.other }] });
   if (own.kind === 'minority') return searchBackups(context, own);
   const { lastRunAt, fenceConfirmed } = context.state.read();
-  // The other node of a pair knows better than a storage, so the first poll asks it alone.
+  // The other node of a pair knows better than a storage, so an early first poll asks it alone.
   const asksPeer =
     own.kind === 'pair' &&
     (lastRunAt ?? 0) < own.bootedAt &&
+    context.runtime.clock.now() - own.bootedAt < ANSWER_SECONDS * 1000 &&
     !own.absent.some((peer) => Object.hasOwn(fenceConfirmed, nodeKey(peer)));
   return asksPeer ? null : searchBackups(context, own, VETO_MS);
 }
@@ -79,7 +80,7 @@ export async function witnessOf(
   const mayStartUnheard =
     unheardSince !== null && kind === 'minority' && !absent.some((other) => hasResponded(observation, other));
   const unheardMs = mayStartUnheard ? now - Math.max(unheardSince, doubtSince) : undefined;
-  return { ...doubt, doubtMs, needed, unheardMs };
+  return { ...doubt, doubtMs, needed, unheardMs, isUnsearched: search === null };
 }
 
 /** Rewrites the notes of one backup on each storage, since a storage that takes no mark is no witness. */

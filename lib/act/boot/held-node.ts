@@ -5,7 +5,7 @@ import { ownPeer } from '../../decide/mutual/silent-peer.ts';
 import { hasRebooted } from '../../decide/two-nodes/lone-node.ts';
 import { MARKER_PREFIX } from '../../model/cluster/boot-hold.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
-import type { Target } from '../../model/inventory/inventory.ts';
+import type { Inventory, Target } from '../../model/inventory/inventory.ts';
 import { ownMember } from '../../model/inventory/mutual.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { isLater } from '../../model/state/clock-skew.ts';
@@ -43,7 +43,7 @@ export async function bootedNodeOf(context: NodeContext): Promise<BootedNode | n
     isHolding ||
     (kind === 'minority'
       ? awaitsConversion() || (await awaitsWitness(runtime))
-      : mayYetStart(state.read(), parted, bootedAt));
+      : mayYetStart(inventory, state.read(), parted, bootedAt));
   return isDue ? { ...parted, kind, bootedAt, isHolding } : null;
 }
 
@@ -68,12 +68,18 @@ function partedNodeOf({ state }: NodeContext): PartedNode | null {
 }
 
 /** Whether a node has been absent since the boot, and a guest of this one has not been healthy since then. */
-function mayYetStart({ containers, lastSeenOnline }: State, own: PartedNode, bootedAt: number): boolean {
+function mayYetStart(
+  { guests }: Inventory,
+  { containers, lastSeenOnline }: State,
+  own: PartedNode,
+  bootedAt: number,
+): boolean {
   const isAway = (other: Target): boolean => (lastSeenOnline[nodeKey(other)] ?? 0) < bootedAt;
   return (
     own.absent.some(isAway) &&
-    Object.values(containers).some(
-      ({ current, lastHealthyAt, stoppedByHand }) =>
+    Object.entries(containers).some(
+      ([name, { current, lastHealthyAt, stoppedByHand }]) =>
+        guests[name]?.mode === 'protect' &&
         current !== null &&
         nodeKey(current) === nodeKey(own) &&
         stoppedByHand === null &&

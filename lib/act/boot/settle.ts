@@ -12,13 +12,14 @@ import { proxwarden } from '../../model/steps/actions.ts';
 import { onNode } from '../../model/steps/steps.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { advice } from '../../util/advice.ts';
-import { messageOf, orUnknown, rethrowUnlessRequestFailed } from '../../util/errors.ts';
+import { BlockedError, messageOf, orUnknown, rethrowUnlessExpected } from '../../util/errors.ts';
 import { listed } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
 import { reconcileAction } from '../operation/reconcile-operation.ts';
 import type { Step } from '../operation/steps.ts';
 import { runTask } from '../operation/task.ts';
+import { awaitsConversion } from './held-node.ts';
 
 export interface BootResult {
   /** The guests that keep waiting. */
@@ -74,19 +75,22 @@ export async function settle(
         if (await turnOnbootOff(api, one, signal))
           blocked.push(say(`now has onboot=0, because ${verdict.why}`));
       } else if (isUntried(one)) {
-        if (!isLeftToHold(one)) await start(context, one);
-        say(`starts, although ${verdict.why}`);
+        if (isLeftToHold(one) || (await start(context, one))) say(`starts, although ${verdict.why}`);
+        else held.push({ ...entry, why: `${verdict.why}, and its start has failed`, asksOwner: true });
       }
     } catch (error) {
-      rethrowUnlessRequestFailed(error, signal);
+      // An operation may own the guest. That must not keep the run from the others, or from its alerts.
+      rethrowUnlessExpected(error, signal);
       held.push({ ...entry, why: `${verdict.why}, and ${messageOf(error)}`, asksOwner: true });
     }
   }
   return { held, blocked };
 }
 
-/** Stands for the start by onboot=1, so it does not wait for the service. A failure is reported. */
-async function start(context: ActContext, { guest, copy }: DueCopy): Promise<void> {
+/** Stands for the start by onboot=1, so it does not wait for the service. False: it has failed, which is reported. */
+async function start(context: ActContext, { guest, copy }: DueCopy): Promise<boolean> {
+  // The node's own record is always writable, but the journal is shared, and an older release could not read it.
+  if (awaitsConversion()) throw new BlockedError('the upgrade of ProxWarden is not complete');
   const step: Step = {
     name: 'start at boot',
     async run(own, record) {
@@ -95,9 +99,10 @@ async function start(context: ActContext, { guest, copy }: DueCopy): Promise<voi
       return `${guestLabel(copy)} started on ${copy.node}`;
     },
   };
-  await reconcileAction(guest, `start ${guestLabel(copy)} on ${copy.node}`, [step], { isQuiet: true })(
-    context,
-  );
+  return reconcileAction(guest, `start ${guestLabel(copy)} on ${copy.node}`, [step], {
+    isQuiet: true,
+    isOnce: true,
+  })(context);
 }
 
 /** False: it was off. */

@@ -16,6 +16,8 @@ interface Options {
   readonly isTidying?: boolean;
   /** Not even another notification mentions it. */
   readonly isQuiet?: boolean;
+  /** No later run repeats it after a failure. */
+  readonly isOnce?: boolean;
 }
 
 /** For a change of ProxWarden's own leftovers and records, which is no reason for a notification. */
@@ -29,7 +31,7 @@ export function reconcileAction(
   guest: ProtectedGuest,
   reason: string,
   steps: readonly Step[],
-  { data = {}, describeOldCopy, isTidying = false, isQuiet = false }: Options = {},
+  { data = {}, describeOldCopy, isTidying = false, isQuiet = false, isOnce = false }: Options = {},
 ): (context: ActContext) => Promise<boolean> {
   return async (context) => {
     const { operations, runtime, reporter } = context;
@@ -52,7 +54,7 @@ export function reconcileAction(
         kind: 'note',
         level: 'warn',
         container: guest.name,
-        text: `${reason}: ${messageOf(error)}; the next run retries`,
+        text: `${reason}: ${messageOf(error)}${isOnce ? '' : '; the next run retries'}`,
       });
     }
     operations.save(op);

@@ -48,6 +48,8 @@ export interface BootCase extends Situation {
   readonly doubtMs: number;
   /** For how long no alert has arrived, while no absent node responds; absent: that is no reason to start. */
   readonly unheardMs?: number | undefined;
+  /** This run has not searched the backups, which may show a newer copy. */
+  readonly isUnsearched?: boolean;
   /** Why no witness rules out a newer copy; null: one does. */
   readonly doubtAbout: (due: DueCopy) => string | null;
   /** An online node that has another copy of the guest, although the configs lack it; null: none. */
@@ -165,7 +167,10 @@ function decideInDoubt(boot: BootCase, due: DueCopy, why: string, isNetwork: boo
     (isNetwork ||
       isNamedAsRouter(guest.name) ||
       addressesOf(boot, due).some((address) => needed.includes(address)));
-  if (isNeeded && doubtMs >= ANSWER_SECONDS * 1000) return { kind: 'risk', why, cause: 'needed' };
+  // A pair's guest with onboot=1 starts whatever a storage shows.
+  const isInformed = boot.isUnsearched !== true || starter === 'node';
+  if (isNeeded && isInformed && doubtMs >= ANSWER_SECONDS * 1000)
+    return { kind: 'risk', why, cause: 'needed' };
   if (isAtBoot && unheardMs >= MAX_SILENT_SECONDS * 1000) return { kind: 'risk', why, cause: 'unheard' };
   return { kind: 'wait', why, asksOwner: !isNeeded };
 }
