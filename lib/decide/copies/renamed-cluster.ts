@@ -3,7 +3,7 @@
  * the journals contain it. Pure.
  */
 
-import { isEndpointOfNode, parseNodeKey } from '../../model/cluster/node-key.ts';
+import { isRememberedEndpoint, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
 import type { State } from '../../model/state/state.ts';
@@ -28,7 +28,7 @@ export function renamedClusters(
     if (Object.hasOwn(clusters, from)) return [];
     const nodes = getOwn(state.clusters, from)?.nodes ?? [];
     const same = Object.values(clusters).find(({ endpoints }) =>
-      endpoints.some((url) => nodes.some((node) => node.endpoint === url || isEndpointOfNode(node, url))),
+      endpoints.some((url) => nodes.some((node) => isRememberedEndpoint(node, url))),
     );
     return same === undefined ? [] : [{ from, to: same.name }];
   });

@@ -1,6 +1,6 @@
 /** Tracks how long nodes have been unreachable, as observed by this host's runs. Pure. */
 
-import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
+import { isRememberedEndpoint, nodeKey } from '../../model/cluster/node-key.ts';
 import { MEMBERSHIP_LAG_MS } from '../../model/cluster/node-online.ts';
 import type { ClusterView, NodeView, Observation } from '../../model/cluster/observation.ts';
 import type { Inventory, Target } from '../../model/inventory/inventory.ts';
@@ -129,9 +129,7 @@ export function poweredNodes(
 ): string[] {
   const up = endpoints.filter(({ ok, failure, silent }) => ok || (failure === 'network' && silent !== true));
   return (clusters[cluster]?.nodes ?? [])
-    .filter((node) =>
-      up.some(({ endpoint }) => isEndpointOfNode(node, endpoint) || node.endpoint === endpoint),
-    )
+    .filter((node) => up.some(({ endpoint }) => isRememberedEndpoint(node, endpoint)))
     .map(({ name }) => nodeKey({ cluster, node: name }));
 }
 

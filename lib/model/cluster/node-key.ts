@@ -22,6 +22,17 @@ export function isEndpointOfNode(
   return ip === host || name === nodeOfHost(host);
 }
 
+/** A node as the state remembers it. `endpoint`: where it last responded, if that is neither its name nor its address. */
+export interface RememberedNode {
+  readonly name: string;
+  readonly ip?: string | null | undefined;
+  readonly endpoint?: string | undefined;
+}
+
+export function isRememberedEndpoint(node: RememberedNode, endpoint: string): boolean {
+  return node.endpoint === endpoint || isEndpointOfNode(node, endpoint);
+}
+
 export function fencesOf(
   { clusters }: Pick<Inventory, 'clusters'>,
   { cluster, node }: Target,

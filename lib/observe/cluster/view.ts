@@ -3,7 +3,7 @@
 import pLimit from 'p-limit';
 import { EMPTY_VIEW } from '../../model/cluster/empty-view.ts';
 import { guestLabel, storedKind } from '../../model/cluster/guest-kind.ts';
-import { isEndpointOfNode, nodeKey } from '../../model/cluster/node-key.ts';
+import { isRememberedEndpoint, type RememberedNode, nodeKey } from '../../model/cluster/node-key.ts';
 import { unknownQuorumAt } from '../../model/cluster/node-online.ts';
 import type {
   ClusterView,
@@ -45,10 +45,10 @@ export interface ViewDeps {
   /** Default: every copy is read. */
   readonly lineageOf?: LineageReader | undefined;
   /**
-   * Nodes that were unresponsive in the last run, by name, each with its address. An informational poll assumes that
-   * they still are, unless they respond immediately.
+   * Nodes that were unresponsive in the last run. An informational poll assumes that they still are, unless they
+   * respond immediately.
    */
-  readonly quiet?: ReadonlyMap<string, string | null> | undefined;
+  readonly quiet?: readonly RememberedNode[] | undefined;
 }
 
 /** Runs `step` on the views of all clusters concurrently, and returns the observation with the results. */
@@ -99,7 +99,7 @@ async function readClusterView(deps: PollDeps): Promise<Omit<ClusterView, 'at'>>
   if (chosen === undefined) {
     const endpointViews = await Promise.all(pending);
     // A previously unresponsive node may be the only one left, and too busy after booting to respond immediately.
-    if ((deps.quiet?.size ?? 0) > 0 && !endpointViews.some((e) => e.ok))
+    if ((deps.quiet?.length ?? 0) > 0 && !endpointViews.some((e) => e.ok))
       return readClusterView({ ...deps, quiet: undefined });
     return viewWithoutQuorum(cluster.name, endpointViews);
   }
@@ -140,7 +140,7 @@ async function orProblem<T>(
 }
 
 function pollEndpoint({ api, cluster, timeouts, quiet }: PollDeps, endpoint: string): Promise<Endpoint> {
-  const node = [...(quiet ?? [])].find(([name, ip]) => isEndpointOfNode({ name, ip }, endpoint))?.[0];
+  const node = quiet?.find((each) => isRememberedEndpoint(each, endpoint))?.name;
   const assumed: Endpoint | undefined =
     node === undefined
       ? undefined
@@ -269,7 +269,7 @@ async function nodeView(
   };
   const options = { signal, timeoutMs: NODE_DEADLINE_MS };
   if (!node.online) {
-    const assumed = quiet?.has(node.name) === true ? false : undefined;
+    const assumed = quiet?.some(({ name }) => name === node.name) === true ? false : undefined;
     const [apiAnswers, pingAnswers] = await Promise.all([
       timeouts.apis.ask(
         nodeKey({ cluster: cluster.name, node: node.name }),

@@ -11,6 +11,11 @@ import { playHome, type StoryStep } from '../../support/harness/one-guest.ts';
 const CRON = 'cron 2 --for 55s --quiet';
 /** With this threshold, each poll prepares a failover of a stopped guest, and so reads more than usual. */
 const ENTRY = "interval: 10s, failureThreshold: 1, checks: [http: 'http://10.0.0.101/']";
+/** These endpoints have neither the names nor the addresses of their nodes. */
+const ALIASES = {
+  api: "{ endpoints: ['https://a.example:8006', 'https://b.example:8006', 'https://c.example:8006'], token: env:PROXWARDEN_TOKEN }",
+  world: { names: { 'a.example': '10.0.0.11', 'b.example': '10.0.0.12', 'c.example': '10.0.0.13' } },
+};
 
 /** The steps, followed by a check of the files that they have synced. */
 function syncing(t: TestContext, steps: StoryStep[], check: (files: string[]) => void): StoryStep[] {
@@ -37,7 +42,7 @@ for (const [what, ...steps] of [
   ['a node with a stopped guest that is off', 'stop 101 by hand', 'cron 2', 'shutdown pve1'],
 ] as const)
   test(`${what} is synced when it begins, and not while it lasts`, (t) =>
-    playHome({ entry: ENTRY }, [
+    playHome({ entry: ENTRY, ...ALIASES }, [
       'cron 2',
       ...syncing(t, [...steps, 'cron 2'], (files) => assert.match(files.join(), /state\.json/)),
       'cron 6',

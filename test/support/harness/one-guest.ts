@@ -19,6 +19,8 @@ export interface Home {
   /** How long web takes to shut down. */
   readonly shutdownSeconds?: number;
   readonly world?: z.input<typeof WorldFile>;
+  /** The value of `api`. Default: the nodes' addresses. */
+  readonly api?: string;
   /** Further keys of web's entry, including its checks. */
   readonly entry?: string;
   /** Keys of `defaults.failover`. */
@@ -51,7 +53,7 @@ export function playHome(home: Home, steps: readonly StoryStep[]): Promise<void>
   });
   const isPair = file.nodes.length === 2;
   const inventory = withBlocks(`cluster: home
-api: $${isPair ? 'two' : 'three'}-nodes
+api: ${home.api ?? `$${isPair ? 'two' : 'three'}-nodes`}
 canaries: [tcp:10.0.0.1:53, tcp:10.0.0.9:8007]
 notify:
   to: [email: { server: ${mailServer}, from: proxwarden@example.org, to: me@example.org }]
