@@ -8,7 +8,7 @@ import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { GuestDetail } from '../../model/cluster/observation.ts';
 import { ownerOfVolume } from '../../model/cluster/volid.ts';
 import { isShortened } from '../../model/copies/lineage.ts';
-import { configText, listed, shellWord } from '../../util/text.ts';
+import { configText, listed } from '../../util/text.ts';
 import { mayChangeData, type CopyHistory } from './copy-history.ts';
 
 /** Something that is lost with a copy. An operator accepts the loss by its name. */
@@ -147,5 +147,5 @@ export function lossText(losses: readonly Loss[]): string {
 
 /** The value of `--accept-loss` that accepts these losses. */
 export function lossNames(losses: readonly Loss[]): string {
-  return shellWord([...new Set(losses.map(({ name }) => name))].join(','));
+  return [...new Set(losses.map(({ name }) => name))].join(',');
 }
