@@ -2,6 +2,7 @@
 
 import { nodeKey, parseNodeKey } from '../../model/cluster/node-key.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { backupStoragesIn } from '../../model/inventory/backup-storages.ts';
 import type { Inventory } from '../../model/inventory/inventory.ts';
 import { MAX_CLOCK_SKEW_MS } from '../../model/state/clock-skew.ts';
 import type { Prediction } from '../../model/state/prediction.ts';
@@ -9,7 +10,7 @@ import type { State } from '../../model/state/state.ts';
 import { recheckTime } from './recheck-after-return.ts';
 
 interface Known {
-  readonly inventory: Pick<Inventory, 'digest'>;
+  readonly inventory: Pick<Inventory, 'digest' | 'guests'>;
   readonly state: State;
   readonly observation: Observation | null;
   /** That of the last `doctor` or `audit` on this host. */
@@ -20,10 +21,35 @@ interface Known {
 /** Why a guest has no prediction. */
 export type Unchecked =
   | { readonly kind: 'never' | 'inventory' | 'move' }
-  | { readonly kind: 'offline' | 'returned'; readonly node: string };
+  | { readonly kind: 'offline' | 'returned' | 'maintenance'; readonly node: string }
+  | { readonly kind: 'storage'; readonly storage: string };
+
+type Basis = Required<NonNullable<Prediction['basis']>>;
+
+/** What a prediction depends on, as far as each poll sees it. */
+export function basisOf(
+  { digest, guests }: Known['inventory'],
+  observation: Observation,
+  state: State,
+): Basis {
+  const views = Object.values(observation.clusters);
+  const maintenance = views.flatMap(({ cluster, nodes }) =>
+    nodes.flatMap(({ name, maintenance: isInProxmox }) => {
+      const place = nodeKey({ cluster, node: name });
+      return isInProxmox === true || Object.hasOwn(state.maintenance, place) ? place : [];
+    }),
+  );
+  const inactive = views.flatMap(({ cluster, storages }) =>
+    [...new Set(Object.values(guests).flatMap((guest) => backupStoragesIn(guest, cluster)))].flatMap((id) => {
+      const listed = storages.filter(({ storage }) => storage === id);
+      return listed.length > 0 && !listed.some(({ active }) => active) ? `${cluster}/${id}` : [];
+    }),
+  );
+  return { inventory: digest, offline: offlineNodeKeys(observation, state), maintenance, inactive };
+}
 
 /** The nodes (`cluster/node`) that are not online members of a quorum. An unreadable cluster has its last known ones. */
-export function offlineNodeKeys({ clusters }: Observation, state: Pick<State, 'clusters'>): string[] {
+function offlineNodeKeys({ clusters }: Observation, state: Pick<State, 'clusters'>): string[] {
   return Object.values(clusters).flatMap(({ cluster, via, nodes }) => {
     const offline =
       via === null ? (state.clusters[cluster]?.nodes ?? []) : nodes.filter(({ online }) => !online);
@@ -31,18 +57,21 @@ export function offlineNodeKeys({ clusters }: Observation, state: Pick<State, 'c
   });
 }
 
-/** The newest prediction, unless the inventory or the state of a node has changed since. */
+/** The newest prediction, unless its basis has changed since. */
 export function currentPrediction(known: Known): Prediction | Unchecked {
   const { inventory, state, observation, requested, now } = known;
+  // A daily check that could not run has replaced the result of one that may have known more.
+  const isSuperseded = (requested?.at ?? 0) < (state.dailyCheck?.incompleteSince ?? 0);
   // A time in the future was recorded before the clock was set back.
-  const made = [state.ahead, requested]
+  const made = [state.ahead, isSuperseded ? null : requested]
     .flatMap((each) => (each?.ifNodeDies === undefined || each.at > now + MAX_CLOCK_SKEW_MS ? [] : each))
     .toSorted((a, b) => b.at - a.at);
   const newest = made.find(({ basis }) => basis === undefined || basis.inventory === inventory.digest);
   if (newest === undefined) return { kind: made.length === 0 ? 'never' : 'inventory' };
   const before = newest.basis?.offline ?? [];
-  const offline =
-    observation === null || observation.at < newest.at ? before : offlineNodeKeys(observation, state);
+  const seen =
+    observation === null || observation.at < newest.at ? undefined : basisOf(inventory, observation, state);
+  const offline = seen?.offline ?? before;
   const lost = offline.find((place) => !before.includes(place));
   if (lost !== undefined) return { kind: 'offline', node: parseNodeKey(lost).node };
   // A daily check right after a return is repeated, since the node may not have been ready.
@@ -51,7 +80,18 @@ export function currentPrediction(known: Known): Prediction | Unchecked {
     .filter(([, { at }]) => at <= now && (isRepeated || at > newest.at))
     .toSorted(([, a], [, b]) => b.at - a.at);
   const returned = before.find((place) => !offline.includes(place)) ?? last?.[0];
-  return returned === undefined ? newest : { kind: 'returned', node: parseNodeKey(returned).node };
+  if (returned !== undefined) return { kind: 'returned', node: parseNodeKey(returned).node };
+  const node = differenceOf(newest.basis?.maintenance, seen?.maintenance);
+  if (node !== undefined) return { kind: 'maintenance', node: parseNodeKey(node).node };
+  const storage = differenceOf(newest.basis?.inactive, seen?.inactive);
+  return storage === undefined
+    ? newest
+    : { kind: 'storage', storage: storage.slice(storage.indexOf('/') + 1) };
+}
+
+/** An entry that only one of the lists has; undefined also if the second is unknown. */
+function differenceOf(before: readonly string[] = [], after: readonly string[] = before): string | undefined {
+  return [...after, ...before].find((each) => before.includes(each) !== after.includes(each));
 }
 
 /** A prediction is about the node that the guest was on. */

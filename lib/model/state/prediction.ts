@@ -18,6 +18,14 @@ export const Prediction = z.object({
     )
     .optional(),
   /** The digest of the inventory, and the nodes (`cluster/node`) that were not online, at that time. */
-  basis: z.object({ inventory: z.string(), offline: z.array(z.string()) }).optional(),
+  basis: z
+    .object({
+      inventory: z.string(),
+      offline: z.array(z.string()),
+      /** The nodes in maintenance, and the backup storages (`cluster/storage`) that no node could use. */
+      maintenance: z.array(z.string()).optional(),
+      inactive: z.array(z.string()).optional(),
+    })
+    .optional(),
 });
 export type Prediction = z.infer<typeof Prediction>;

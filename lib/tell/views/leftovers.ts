@@ -16,6 +16,8 @@ export interface Leftovers {
   readonly archives: readonly string[];
   /** How many backups ProxWarden has made of its deleted copies. */
   readonly backups: number;
+  /** It is on its own vmid. Otherwise a cleanup would delete the original that its failback needs. */
+  readonly isBack: boolean;
   /** When its current copy took over; null: unknown. */
   readonly since: number | null;
 }
@@ -32,8 +34,16 @@ export function leftoverNotes(
     const copies = left.flatMap((each) => each.copies.map((copy) => copyName(copy)));
     const archives = left.flatMap((each) => each.archives);
     const backups = sum(left.map((each) => each.backups));
-    const waiting = left.filter((each) => each.copies.length + each.archives.length > 0);
+    const back = left.filter(({ isBack }) => isBack);
+    const waiting = back.filter((each) => each.copies.length + each.archives.length > 0);
     const waitMs = Math.max(...waiting.flatMap(({ since }) => since ?? [])) + CLEANUP_AFTER_MS - now;
+    const step = textOf(
+      proxwarden(
+        'cleanup',
+        back.map(({ container }) => container),
+        { backups: true },
+      ),
+    );
     const parts = [
       ...(copies.length === 0 ? [] : [`old copies remain (${listed(copies)})`]),
       ...(backups === 0 ? [] : [`no job prunes ${counted(backups, 'backup')} of deleted copies`]),
@@ -42,7 +52,9 @@ export function leftoverNotes(
         : [
             `the original's data is kept in ${archives.length === 1 ? listed(archives) : counted(archives.length, 'archive')}, with any changes that no later copy has`,
           ]),
-      `to clean up, ${waitMs > 0 ? `wait ${formatSpan(waitMs)} and ` : ''}run ${textOf(proxwarden('cleanup', names, { backups: true }))}${place}`,
+      ...(back.length === 0
+        ? []
+        : [`to clean up, ${waitMs > 0 ? `wait ${formatSpan(waitMs)} and ` : ''}run ${step}${place}`]),
     ];
     return `${listed(names)}: ${parts.join('; ')}`;
   });

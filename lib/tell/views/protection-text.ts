@@ -131,5 +131,9 @@ function sinceText(why: Unchecked): string {
       return `since ${why.node} went offline`;
     case 'returned':
       return `since ${why.node} returned`;
+    case 'maintenance':
+      return `since ${why.node} entered or left maintenance`;
+    case 'storage':
+      return `since the state of ${why.storage} changed`;
   }
 }

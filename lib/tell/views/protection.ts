@@ -45,6 +45,8 @@ interface Known {
   readonly prediction: Prediction | Unchecked;
   /** The guests with a required action. */
   readonly needy: ReadonlySet<string | null>;
+  /** The guests that an invalid inventory leaves only monitored. */
+  readonly held: ReadonlySet<string>;
   /** Scheduled runs take place, succeed, and are not paused. */
   readonly isWatched: boolean;
   readonly now: number;
@@ -54,8 +56,8 @@ export function withProtection(row: StatusRow, known: Known): GuestStatus {
   const { state, nodes, prediction, now } = known;
   const { current, firstFailureAt = null, downSince = null } = state.containers[row.container] ?? {};
   const node = nodes.find((each) => current != null && nodeKey(each) === nodeKey(current));
-  const ifNodeDies =
-    node?.containers.find(({ container }) => container === row.container)?.ifNodeDies ?? null;
+  const predicted = node?.containers.find(({ container }) => container === row.container)?.ifNodeDies ?? null;
+  const ifNodeDies = known.held.has(row.container) ? 'nothing' : predicted;
   const own = predictionFor(row.container, prediction, state);
   const recovers = ifNodeDies === 'automatic' || ifNodeDies === 'by-hand';
   const loss = recovers && !('kind' in own) ? own.losses?.[row.container] : undefined;
@@ -76,7 +78,7 @@ function protectionOf(
   { container, verdict, mode, maintenance, error }: StatusRow,
   node: NodeRow | undefined,
   { ifNodeDies, lacksBackup }: Pick<GuestStatus, 'ifNodeDies'> & { readonly lacksBackup: boolean },
-  { state, nodes, needy, isWatched }: Known,
+  { state, nodes, needy, held, isWatched }: Known,
 ): Protection {
   // Without quorum, the polls draw no conclusion. Another node's response shows that this host's network works.
   const isOnLostNode =
@@ -90,7 +92,7 @@ function protectionOf(
   if (verdict === 'stopped-by-hand') return 'stopped';
   if (verdict !== 'healthy') return 'unknown';
   if (maintenance !== null) return 'maintenance';
-  if (mode !== 'protect') return 'monitored';
+  if (mode !== 'protect' || held.has(container)) return 'monitored';
   if (!isWatched) return 'unwatched';
   const isCutOff = node !== undefined && (node.state !== 'online' || node.lacksQuorum === true);
   if (isCutOff || ifNodeDies === 'blocked' || ifNodeDies === 'nothing') return 'no-failover';

@@ -59,6 +59,22 @@ describe('an upgraded node that boots alone', { skip }, () => {
       assert.equal(format('pve1'), NEW);
     });
 
+  test('journals no start of a guest that its witness needs, which the older node could not read', async (t) => {
+    const storages = [
+      { id: 'local', content: ['rootdir', 'images'] },
+      { id: 'nas', type: 'nfs', shared: true, content: ['backup'], server: '10.0.0.101' },
+    ];
+    const failover = ', autostart: proxwarden';
+    const { play, upgrade, format } = await olderCluster(t, 2, {
+      world: { qdevice: true, storages },
+      failover,
+    });
+    upgrade('pve1');
+    await play(2, ...POWER_CUT, 'revive pve1', 5, 'expect nothing runs of web');
+    assert.equal(format('pve1'), OLD);
+    await play('as pve1', 'run reconcile --end-hold', 4, 'expect running web on pve1');
+  });
+
   test('without a QDevice, takes over with the confirmation that gives it quorum', async (t) => {
     const { play, format } = await halfUpgraded(t, false);
     await play(

@@ -1,6 +1,6 @@
 /** Compares a diagnosis with the warnings of the last daily check. Each is present, absent or unknown. Pure. */
 
-import { offlineNodeKeys } from '../../../decide/nodes/current-prediction.ts';
+import { basisOf } from '../../../decide/nodes/current-prediction.ts';
 import { INTERNAL } from '../../../model/internal.ts';
 import type { Inventory } from '../../../model/inventory/inventory.ts';
 import type { Prediction } from '../../../model/state/prediction.ts';
@@ -100,7 +100,7 @@ function earlierWarnings({ ahead }: State): EarlyWarning[] {
 
 /** What happens to each guest if its node fails. A failed read makes no guest count as blocked. */
 export function predictionOf(
-  { digest }: Inventory,
+  inventory: Inventory,
   { facts, diagnosis }: Examination,
 ): Omit<Prediction, 'at'> {
   const isComplete = gapsOf(facts).length === 0;
@@ -125,6 +125,6 @@ export function predictionOf(
             ],
       ),
     ),
-    basis: { inventory: digest, offline: offlineNodeKeys(facts.observation, facts.state) },
+    basis: basisOf(inventory, facts.observation, facts.state),
   };
 }

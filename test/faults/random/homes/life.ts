@@ -221,7 +221,7 @@ class Life {
       if (full !== undefined && new RegExp(`free \\S+ \\S+ on [^;]*${full}`, 'i').test(text))
         home.otherData = 0;
       for (const [, volid = ''] of text.matchAll(ASKS_FOR_VERIFICATION))
-        home.stage.lab.storages.verify(volid, 'ok');
+        await home.steps(`verify ${volid} ok`);
       // As a last step, the owner gives up an original that cannot be archived.
       const losses =
         attempt < 2 ? [] : text.matchAll(/`proxwarden\s+(failback\s+\S+\s+--accept-loss\s+changes:\d+)`/g);

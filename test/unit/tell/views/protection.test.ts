@@ -34,12 +34,16 @@ function checked(changes: Partial<Prediction> = {}): World {
     });
 }
 
-function shown({ inventory, state, observation }: World, requested: Prediction | null = null): string {
+function shown(
+  { inventory, state, observation }: World,
+  requested: Prediction | null = null,
+  held = new Set<string>(),
+): string {
   const known = { inventory, state, observation, now: NOW };
   const prediction = currentPrediction({ ...known, requested });
   const nodes = nodeRows({ ...known, prediction });
   const guests = statusRows(inventory, state, observation, [], NOW).map((row) =>
-    withProtection(row, { state, nodes, prediction, needy: new Set(), isWatched: true, now: NOW }),
+    withProtection(row, { state, nodes, prediction, needy: new Set(), held, isWatched: true, now: NOW }),
   );
   const notes = predictionNotes(guests, { predictedAt: NOW - HOUR, isCalm: true, now: NOW });
   return [verdictText(guests, null), guestTable(guests, NOW, 80), ...notes].join('\n');
@@ -104,6 +108,45 @@ for (const [since, changed] of Object.entries(OUTDATED))
     const audit = { at: NOW - MINUTE, ifNodeDies, basis: { inventory: w.inventory.digest, offline } };
     assert.match(shown(w, audit), /^1 of 2 guests is protected; dns cannot fail over$/m);
   });
+
+test('a prediction applies only while the same nodes are in maintenance', () => {
+  const w = checked();
+  const basis = { inventory: w.inventory.digest, offline: [], maintenance: ['home/pve3'] };
+  const during = (made: World): World =>
+    made.but(
+      ({ state }) => (state.maintenance['home/pve3'] = { since: NOW, until: null, by: 'root', reason: '' }),
+    );
+  for (const changed of [during(w), checked({ basis })])
+    assert.match(shown(changed), /^failover not checked since pve3 entered or left maintenance/m);
+  assert.match(shown(during(checked({ basis }))), /^2 of 2 guests are protected$/m);
+});
+
+test('a prediction ends when no node can use the backup storage, but not when only one cannot', () => {
+  const without = (nodes: readonly string[]): World =>
+    checked().but(({ observation }) => {
+      for (const storage of observation.clusters['home']?.storages ?? [])
+        if (storage.content.includes('backup') && nodes.includes(storage.node)) storage.active = false;
+    });
+  assert.match(
+    shown(without(['pve1', 'pve2', 'pve3'])),
+    /^failover not checked since the state of \w+ changed/m,
+  );
+  assert.match(shown(without(['pve3'])), /^2 of 2 guests are protected$/m);
+});
+
+test('a daily check that could not run does not revive an earlier audit', () => {
+  const w = checked({ ifNodeDies: undefined }).but(
+    ({ state }) => (state.dailyCheck = { incompleteSince: NOW - HOUR }),
+  );
+  const ifNodeDies = { dns: 'automatic', db: 'automatic' } as const;
+  assert.match(shown(w, { at: NOW - 2 * HOUR, ifNodeDies }), /failover is not checked/);
+  assert.match(shown(w, { at: NOW - MINUTE, ifNodeDies }), /^2 of 2 guests are protected$/m);
+});
+
+test('a guest that an invalid inventory leaves only monitored is not protected', () => {
+  const text = shown(checked(), null, new Set(['db']));
+  assert.match(text, /^1 of 2 guests is protected; db is only monitored$[^]*^db .* stays down$/m);
+});
 
 test('a move ends only the prediction of its guest, and an earlier return ends none', () => {
   const w = checked()
