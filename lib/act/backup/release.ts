@@ -13,10 +13,12 @@ import type { BackupView } from '../../model/cluster/storage.ts';
 import { archiveOf, storageOf } from '../../model/cluster/volid.ts';
 import type { Copy } from '../../model/decision.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import { endOperation } from '../../model/phase.ts';
 import type { StepNote } from '../../model/step-note.ts';
 import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { DAY_MS } from '../../util/units.ts';
 import type { ActContext } from '../operation/context.ts';
+import { createOperation } from '../operation/create.ts';
 import { beginManualOperation, endManualOperation } from '../operation/manual-operation.ts';
 import { observeGuestsFresh } from '../operation/observe-fresh.ts';
 import { quorateApi, runStep, type OperationContext } from '../operation/steps.ts';
@@ -62,6 +64,26 @@ export async function releaseBackups(context: ActContext, isHeld: (name: string)
         await release(context, guest, { ...current, node }, volid);
     }
   }
+}
+
+/** Leaves a backup's protection to the operator who has asked for it, so that no release or failback removes it. */
+export async function handOverProtection(
+  context: ActContext,
+  guest: ProtectedGuest,
+  volid: string,
+): Promise<void> {
+  const isSame = (other: string): boolean => archiveOf(other) === archiveOf(volid);
+  if (context.state.read().containers[guest.name]?.kept?.some((each) => isSame(each.volid)) === true)
+    await context.state.update(({ containers: { [guest.name]: record } }) => {
+      const kept = record?.kept?.filter((each) => !isSame(each.volid)) ?? [];
+      if (record !== undefined) record.kept = kept.length === 0 ? undefined : kept;
+    });
+  if (!stillProtectedBackups(context.operations.list().operations, guest.name).some(isSame)) return;
+  // The newest journal of a backup says whose protection it has.
+  const reason = `${volid} stays protected until you unprotect it`;
+  const op = createOperation(context, guest, { kind: 'prune', reason, action: null, data: { volid } });
+  endOperation(op, 'done', context.runtime.clock.now());
+  context.operations.save(op);
 }
 
 async function release(
