@@ -20,7 +20,7 @@ interface Args {
   readonly dryRun: boolean;
   readonly json: boolean;
   readonly vmid: readonly number[] | undefined;
-  readonly isConfirmed: boolean;
+  readonly yes: readonly string[] | undefined;
 }
 
 interface Remaining {
@@ -30,8 +30,8 @@ interface Remaining {
   readonly ownStorages: readonly string[];
   /** A kept archive stands for the original, so the wait and `--node` apply to it, even without its protection. */
   readonly mayDeleteKept: boolean;
-  /** The volids of the kept archives that a dry run would have released. */
-  readonly releasing: readonly string[];
+  /** The volids of the kept archives in the confirmed plan, or in that of a dry run; null: there was no plan. */
+  readonly planned: readonly string[] | null;
 }
 
 export interface TemporaryBackup {
@@ -43,7 +43,7 @@ export interface TemporaryBackup {
 export async function cleanUpTemporaryBackups(
   session: Session,
   guest: ProtectedGuest,
-  { existing, ownStorages, mayDeleteKept, releasing }: Remaining,
+  { existing, ownStorages, mayDeleteKept, planned }: Remaining,
   args: Args,
 ): Promise<TemporaryBackup[]> {
   const { name } = guest;
@@ -61,9 +61,10 @@ export async function cleanUpTemporaryBackups(
   const ofCopies = left.filter(
     (entry) => isSelected(entry) && (args.backups || !ownStorages.includes(entry.backup.storage)),
   );
+  const isPlanned = (volid: string): boolean => planned?.includes(volid) === true;
   const released = found.backups
     .filter(({ storage, notes }) => ownStorages.includes(storage) && isKeptArchiveOf(notes, guest))
-    .filter((backup) => mayDeleteKept && (!backup.protected || releasing.includes(backup.volid)))
+    .filter((backup) => mayDeleteKept && (!backup.protected || (args.dryRun && isPlanned(backup.volid))))
     .map((backup) => ({ backup, remove: true, why: 'released' }))
     .filter(isSelected);
   const entries = [...ofCopies, ...released];
@@ -78,10 +79,12 @@ export async function cleanUpTemporaryBackups(
     ],
     Infinity,
   );
+  const isConfirmed =
+    args.yes !== undefined || (planned !== null && released.every(({ backup }) => isPlanned(backup.volid)));
   let removed = false;
   if (!args.backups) print(`to delete ${what}, run \`proxwarden cleanup ${name} --backups --yes ${name}\``);
   else if (args.dryRun) print(`would delete ${what}`);
-  else if (args.isConfirmed || (await confirm(session, name, what))) {
+  else if (isConfirmed || (await confirm(session, name, what))) {
     const { failures } = await pruneNow(session, guest, found, entries);
     await session.reporter.end();
     if (failures.length > 0)

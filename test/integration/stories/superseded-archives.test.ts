@@ -176,3 +176,39 @@ test('the advised cleanup makes room for a first backup that lacks only the spac
   const backup = await home.type('backup cloud');
   assert.ok(home.archivesOf('cloud').some(isOfReturnedGuest), backup.text);
 });
+
+for (const isClaimed of [false, true])
+  test(`the archive from before a service's failure ${isClaimed ? 'stays after `backup protect`' : 'gives way'}`, async (t) => {
+    const home = await spaceHome(t, [256, 256], cloud(5, 40), { backupsOn: 'local', isZfs: true });
+    await home.type('backup cloud');
+    await home.steps('break cloud on pve1');
+    for (let poll = 0; poll < 4; poll += 1) await home.poll();
+    await home.type('failover cloud');
+    await home.work();
+    const healthy = home.archivesOf('cloud').find((each) => each.protected) ?? assert.fail();
+    if (isClaimed) await home.type(`backup protect cloud --volid ${healthy.volid}`);
+    const node = healthy.node ?? assert.fail();
+    home.fillPool(node, 1 - (RESERVE + 1) / home.usage(node, 'local-zfs').size);
+    await home.steps('wait 1m');
+    const { text } = await home.type('failback cloud');
+    assert.equal(exists(home, healthy), isClaimed, text);
+  });
+
+test('a cleanup asks again for an archive that an earlier one has released', async (t) => {
+  const { home } = await returned(t, 40);
+  for (const line of [
+    'failback cloud',
+    'cleanup cloud --now --yes cloud',
+    'failover cloud --planned',
+    'failback cloud',
+  ]) {
+    await home.type(line);
+    await home.work();
+  }
+  const released = home.archivesOf('cloud').find(({ notes }) => /kept archive/.test(notes)) ?? assert.fail();
+  const { text } = await home.type('cleanup cloud --now --backups', [
+    [/Delete .*released archive/s, 'no'],
+    [/guest's name/, 'cloud'],
+  ]);
+  assert.ok(text.includes(released.volid) && exists(home, released), text);
+});
