@@ -326,3 +326,20 @@ test('with same-vmid, a guest whose config was deleted is failed over once it ma
     ...FAILOVER,
     'expect running web on pve2',
   ]));
+
+test('no backup is restored unasked if the node with the moved config fails after the disks are back', () =>
+  playHome(AUTOMATIC, [
+    'cron',
+    'kill pve1',
+    'cron',
+    moveConfig('pve1', 'pve3'),
+    'cron 2',
+    'revive pve1',
+    'cron 3',
+    'kill pve3',
+    'cron 6',
+    'expect nothing runs of web',
+    'expect mail /pve3 is powered off[^]*mv \\S+pve3\\S+101.conf/',
+    'run failover web --yes',
+    'expect running web on pve2',
+  ]));
