@@ -51,3 +51,8 @@ test('60% of the guests that would fit are protected', { skip: SEED !== undefine
   t.diagnostic(summaryOf(results));
   assert.ok(sum(results.map((result) => result.protected - 0.6 * result.fitting)) >= 0);
 });
+
+// An owner who gives up each original would break no invariant either.
+test('at most 10% of the moved guests lose their original', { skip: SEED !== undefined }, () =>
+  assert.ok(sum(results.map(({ moved, givenUp }) => 0.1 * moved - givenUp)) >= 0),
+);
