@@ -182,7 +182,9 @@ export interface StorageDefinition {
   readonly location: StorageLocation;
 }
 
-type StorageSettings = StorageDefinition & Pick<StorageLocation, 'server'>;
+export type StorageMount = Pick<StorageLocation, 'path' | 'mountPoint'>;
+/** `server` and `mount` are parts of the location, which can be read without the rest. */
+type StorageSettings = StorageDefinition & Pick<StorageLocation, 'server'> & { readonly mount: StorageMount };
 export type StorageSetting = Exclude<keyof StorageSettings, 'storage' | 'type'>;
 /** A definition of which only some settings were read. */
 export type StorageWith<K extends StorageSetting> = Pick<StorageSettings, 'storage' | 'type' | K>;

@@ -1,7 +1,7 @@
 /** Reads from a storage's definition where its backups are. */
 
 import { posix } from 'node:path';
-import type { StorageLocation } from '../../model/cluster/storage.ts';
+import type { StorageLocation, StorageMount } from '../../model/cluster/storage.ts';
 import { flag } from './scalars.ts';
 import type { DefinitionRow } from './storage-schema.ts';
 
@@ -16,11 +16,16 @@ export function locationOf(definition: DefinitionRow): StorageLocation {
   }
   const root = definition.export ?? share ?? path ?? '';
   const directory = posix.join(root, subdir, definition['content-dirs']?.backup ?? 'dump', '.');
+  return { directory, ...present({ server }), ...mountOf(definition) };
+}
+
+export function mountOf(definition: DefinitionRow): StorageMount {
+  const { type, path } = definition;
   // Proxmox VE mounts network storages itself. For a directory the option is yes, no, or a path.
   const { is_mountpoint: mounted = ['dir', 'btrfs'].includes(type) ? '0' : '1' } = definition;
   const isMountPoint = flag.safeParse(mounted).data;
   const mountPoint = isMountPoint === undefined ? mounted : isMountPoint ? path : undefined;
-  return { directory, ...present({ server, path, mountPoint }) };
+  return present({ path, mountPoint });
 }
 
 function present(values: Readonly<Record<string, string | undefined>>): Record<string, string> {

@@ -57,17 +57,24 @@ function fieldsOf(type: unknown): Record<StorageSetting, readonly (keyof Definit
     maxProtected: ['max-protected-backups'],
     nodes: ['nodes'],
     server: ['server'],
+    mount: isPbs ? [] : ['path', 'is_mountpoint'],
     location: isPbs
       ? ['server', 'datastore', 'namespace', 'username', 'fingerprint', 'port', 'nodes', 'master-pubkey']
       : ['server', 'path', 'is_mountpoint', 'content-dirs', 'export', 'share', 'subdir'],
   };
 }
 
-/** Reads `settings` (default: all) of the storage `only` (default: of each). Other fields are not examined. */
-export function storageDefinitionsReply(
-  settings?: readonly StorageSetting[],
-  only?: string,
-): z.ZodType<DefinitionRow[]> {
+/** Which part of the reply a caller uses. Other fields are not examined. */
+export interface StorageSelection<K extends StorageSetting = StorageSetting> {
+  /** Default: all. */
+  readonly settings?: readonly K[] | undefined;
+  /** The one storage to read. */
+  readonly only?: string | undefined;
+  /** The storages that must be readable (default: all). Any other is a choice, and is skipped if it is not. */
+  readonly isNeeded?: ((storage: string, type: string) => boolean) | undefined;
+}
+
+export function storageDefinitionsReply({ settings, only, isNeeded }: StorageSelection = {}): z.ZodType<DefinitionRow[]> {
   const usedPart = (row: Record<string, unknown>): Record<string, unknown> => {
     const fields = fieldsOf(row['type']);
     const used = (settings?.map((setting) => fields[setting]) ?? Object.values(fields)).flat();
@@ -82,8 +89,11 @@ export function storageDefinitionsReply(
       if (!isWanted(row)) continue;
       const { data, error } = Definition.safeParse(usedPart(row));
       if (data !== undefined) read.push(data);
+      const { storage, type } = row;
+      const skippable =
+        typeof storage === 'string' && typeof type === 'string' && isNeeded?.(storage, type) === false;
       for (const { path, message } of error?.issues ?? [])
-        context.addIssue({ code: 'custom', path: [index, ...path], message });
+        context.addIssue({ code: 'custom', path: [index, ...path], message, params: { skippable } });
     }
     return read;
   });

@@ -14,9 +14,9 @@ import type { EndpointRotation } from '../http/endpoint-rotation.ts';
 import { isStandardPhrase, RequestError } from '../http/failure.ts';
 import type { CallOptions } from '../http/transport.ts';
 import * as schemas from '../replies/inspect-schemas.ts';
-import { locationOf } from '../replies/location.ts';
+import { locationOf, mountOf } from '../replies/location.ts';
 import { GuestStatusReply, PermissionsReply, TasksReply, VersionReply } from '../replies/schemas.ts';
-import { storageDefinitionsReply } from '../replies/storage-schema.ts';
+import { storageDefinitionsReply, type StorageSelection } from '../replies/storage-schema.ts';
 import { createHardwareInspection, type HardwareInspection } from './hardware.ts';
 import { readPolicies } from './policies.ts';
 import { readTagAccess } from './tags.ts';
@@ -82,12 +82,9 @@ export interface Inspection extends HardwareInspection {
   backupJobs(options?: CallOptions): Promise<BackupJob[]>;
   /** UPIDs of the newest backup tasks that have ended on a node, newest first. Needs Sys.Audit on the node. */
   backupTasks(node: string, options?: CallOptions): Promise<string[]>;
-  /**
-   * The storages, or `only` one, with the named `settings` (default: all). It fails if one of those is unreadable, so
-   * name no more than you use.
-   */
+  /** The storages and their settings. It fails if a selected setting is unreadable, so select no more than you use. */
   storages<K extends StorageSetting = StorageSetting>(
-    options?: CallOptions & { readonly settings?: readonly K[]; readonly only?: string },
+    options?: CallOptions & StorageSelection<K>,
   ): Promise<StorageWith<K>[]>;
   /** Votes by node, in corosync's configuration. Needs Sys.Audit on `/`. Empty for a stand-alone node. */
   votes(options?: CallOptions): Promise<Record<string, number>>;
@@ -278,10 +275,10 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
       const call = getCall(`reading the backup tasks of ${node}`, node, path('nodes', node, 'tasks'), query);
       return (await read(call, TasksReply, options)).map(({ upid }) => upid);
     },
-    async storages({ settings, only, ...options } = {}) {
+    async storages({ settings, only, isNeeded, ...options } = {}) {
       const reply = await read(
         getCall('reading the storages', null, '/storage'),
-        storageDefinitionsReply(settings, only),
+        storageDefinitionsReply({ settings, only, isNeeded }),
         options,
       );
       return reply.map((entry) => ({
@@ -296,6 +293,7 @@ export function createInspection({ sendTo, read }: Pick<EndpointRotation, 'sendT
         ...(entry.nodes === undefined ? {} : { nodes: entry.nodes.split(',') }),
         ...(entry.server === undefined ? {} : { server: entry.server }),
         location: locationOf(entry),
+        mount: mountOf(entry),
       }));
     },
     async votes(options) {

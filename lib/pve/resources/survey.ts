@@ -177,7 +177,7 @@ export function createSurvey({ read }: Pick<EndpointRotation, 'read'>): Survey {
 
     async storageServers(options) {
       const call = getCall('reading the storage definitions', null, '/storage');
-      const reply = await read(call, storageDefinitionsReply(['server']), options);
+      const reply = await read(call, storageDefinitionsReply({ settings: ['server'] }), options);
       return reply.flatMap(({ storage, type, server }) =>
         server === undefined ? [] : [{ storage, type, server }],
       );

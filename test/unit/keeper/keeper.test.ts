@@ -5,7 +5,7 @@ import { sharesSpace } from '../../../lib/decide/space/account.ts';
 import { afterFailure, dueArchive, msUntilRetry } from '../../../lib/features/keeper/decide/due.ts';
 import { placeOn } from '../../../lib/features/keeper/decide/layout.ts';
 import { surplusArchives } from '../../../lib/features/keeper/decide/surplus.ts';
-import type { BackupView, StorageDefinition, StorageView } from '../../../lib/model/cluster/storage.ts';
+import type { BackupView, StorageView, StorageWith } from '../../../lib/model/cluster/storage.ts';
 import { DEFAULT_COPY } from '../../../lib/model/inventory/inventory.ts';
 import type { TransferProblem } from '../../../lib/model/state/copying.ts';
 import {
@@ -131,15 +131,10 @@ test('storages share their space if they have the same size, or the same free sp
 });
 
 test('a new storage goes on a data disk unless that has less space, and a backup disk of one node is its storage', () => {
-  const definitionOf = (storage: string, path: string, mountPoint?: string): StorageDefinition => ({
+  const definitionOf = (storage: string, path: string, mountPoint?: string): StorageWith<'mount'> => ({
     storage,
     type: 'dir',
-    shared: false,
-    disabled: false,
-    sparse: false,
-    retention: {},
-    encryptionKey: null,
-    location: { directory: `${path}/dump`, path, mountPoint },
+    mount: { path, mountPoint },
   });
   const storages = {
     views: [storageOf('local'), storageOf('local', { node: 'pve2' }), storageOf('usb')],

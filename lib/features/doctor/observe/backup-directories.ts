@@ -16,12 +16,15 @@ export async function backupDirectories(
   { guests }: Pick<Inventory, 'guests'>,
   options: CallOptions,
 ): Promise<BackupDirectory[]> {
-  const [resources, definitions, allJobs] = await Promise.all([
-    api.resources(options),
-    api.inspect.storages({ ...options, settings: ['shared', 'location', 'encryptionKey'] }),
-    api.inspect.backupJobs(options),
-  ]);
+  const [resources, allJobs] = await Promise.all([api.resources(options), api.inspect.backupJobs(options)]);
   const listed = Object.values(guests).filter((guest) => guest.cluster === cluster);
+  const definitions = await api.inspect.storages({
+    ...options,
+    settings: ['shared', 'location', 'encryptionKey'],
+    isNeeded: (id) =>
+      allJobs.some(({ enabled, storage }) => enabled && storage === id) ||
+      listed.some(({ backup }) => backup.storage === id),
+  });
   // A copy from another cluster may keep its vmid. It is the same guest, and belongs in the same directory.
   const ownGuests = resources.guests.filter(
     (guest) => roleOf(guest) !== 'copy' || listed.some((candidate) => candidate.vmid === guest.vmid),

@@ -11,8 +11,8 @@ export async function readableStorageSettings(
 ): Promise<KnownStorage[] | null> {
   const [kinds, retentions, locations] = await Promise.all([
     orUnknown(inspect.storages({ signal, settings: ['shared', 'sparse'] }), signal),
-    orUnknown(inspect.storages({ signal, settings: ['retention'] }), signal),
-    orUnknown(inspect.storages({ signal, settings: ['location', 'encryptionKey'] }), signal),
+    orUnknown(inspect.storages({ signal, settings: ['retention'], isNeeded: () => false }), signal),
+    orUnknown(inspect.storages({ signal, settings: ['location', 'encryptionKey'], isNeeded: () => false }), signal),
   ]);
   if (kinds === undefined) return null;
   return kinds.map(({ storage, type, shared, sparse }) => {

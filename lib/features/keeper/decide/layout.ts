@@ -2,7 +2,7 @@
 
 import type { NodeStorage } from '../../../decide/backups/keepers.ts';
 import { freeBytes } from '../../../decide/space/account.ts';
-import type { StorageDefinition, StorageView } from '../../../model/cluster/storage.ts';
+import type { StorageDefinition, StorageView, StorageWith } from '../../../model/cluster/storage.ts';
 import { DEFAULT_COPY } from '../../../model/inventory/inventory.ts';
 
 const PREFIX = 'proxwarden-';
@@ -21,7 +21,7 @@ export interface NodePlace extends NodeStorage {
 
 export interface Storages {
   readonly views: readonly StorageView[];
-  readonly definitions: readonly StorageDefinition[];
+  readonly definitions: readonly StorageWith<'mount'>[];
   /** The directories in which a user other than root could replace a new storage. */
   readonly replaceable?: readonly NodeStorage[];
 }
@@ -36,10 +36,10 @@ export function placeOn(
   { listed, from }: { readonly listed: readonly string[]; readonly from: string },
 ): NodePlace | null {
   const directories = views.flatMap((view) => {
-    const { type, location } = definitions.find(({ storage }) => storage === view.storage) ?? {};
+    const { type, mount } = definitions.find(({ storage }) => storage === view.storage) ?? {};
     const isUsable =
       view.node === node && view.active && !view.shared && (type === 'dir' || type === 'btrfs');
-    return isUsable && location?.path !== undefined ? [{ view, ...location, path: location.path }] : [];
+    return isUsable && mount?.path !== undefined ? [{ view, ...mount, path: mount.path }] : [];
   });
   const storage = `${PREFIX}${node}`;
   const existing = directories.find(

@@ -16,7 +16,7 @@ export async function readReplaceable(
   const found: NodeStorage[] = [];
   for (const at of (await readShellAddresses(api, deps.signal)).nodes) {
     const candidates = views.flatMap(({ node, storage, active, shared }) => {
-      const path = definitions.find((each) => each.storage === storage)?.location?.path;
+      const path = definitions.find((each) => each.storage === storage)?.mount.path;
       return node === at.node && active && !shared && path !== undefined ? [{ node, storage, path }] : [];
     });
     if (candidates.length === 0) continue;

@@ -69,7 +69,7 @@ class Store {
       runningTasks: async () => this.tasks,
       activateStorage: async () => undefined,
       inspect: {
-        storages: async () => [{ ...PBS, server: undefined }],
+        storages: async () => [{ ...PBS, server: undefined, mount: {} }],
         nodeTime: async (node) => NOW + (this.ahead.get(node) ?? 0),
       },
     };

@@ -37,6 +37,7 @@ const UNREADABLE: Record<StorageSetting, readonly [field: string, value: unknown
   maxProtected: ['max-protected-backups', 'unlimited'],
   nodes: ['nodes', { pve1: 1 }],
   server: ['server', ['a', 'b']],
+  mount: ['is_mountpoint', {}],
   location: ['content-dirs', 'backup:dumps'],
 };
 const SETTINGS = Object.keys(UNREADABLE).filter((key): key is StorageSetting => key in UNREADABLE);
@@ -50,10 +51,12 @@ for (const setting of SETTINGS) {
     await assert.rejects(inspect.storages({ settings: [setting] }), error);
     await assert.rejects(inspect.storages({ settings: [setting], only: 'local' }), error);
 
-    // The server is a part of the location.
-    const others = SETTINGS.filter(
-      (each) => each !== setting && (setting !== 'server' || each !== 'location'),
-    );
+    await assert.rejects(inspect.storages({ isNeeded: (storage) => storage === 'local' }), error);
+    const choices = await inspect.storages({ isNeeded: (storage) => storage === 'nas' });
+    assert.deepEqual(choices.map(({ storage }) => storage), ['nas']);
+
+    const isPartOfLocation = setting === 'server' || setting === 'mount';
+    const others = SETTINGS.filter((each) => each !== setting && (!isPartOfLocation || each !== 'location'));
     const listed = await inspect.storages({ settings: others });
     assert.deepEqual(
       listed.map(({ storage }) => storage),

@@ -25,7 +25,7 @@ export function retentionPolicyOf(rules: Retention): RetentionPolicy | null {
 /** The retention that a job applies: its own, else that of its storage. Null: none. Undefined: it is unreadable. */
 export function jobRetention(
   job: BackupJob,
-  storages: readonly KnownStorage[],
+  storages: readonly Pick<KnownStorage, 'storage' | 'retention'>[],
 ): RetentionPolicy | null | undefined {
   const storage = storages.find((each) => each.storage === job.storage) ?? { retention: {} };
   const rules = job.retention ?? storage.retention;

@@ -4,12 +4,14 @@
  */
 
 import { diskContent } from '../../../../model/cluster/guest-kind.ts';
-import type { StorageDefinition, StorageView } from '../../../../model/cluster/storage.ts';
+import type { StorageView, StorageWith } from '../../../../model/cluster/storage.ts';
 import { isLocalhost } from '../../../../util/address.ts';
 import { groupBy } from '../../../../util/lists.ts';
 import type { NodeStorages, StorageChoice, SurveyedCluster, SurveyedGuest } from './draft.ts';
 import { isValidName } from './names.ts';
 import { freeBytes, includedGuests, isBackedUpTo, isNodeLocalStorage, storageForNode } from './storages.ts';
+
+type Definition = StorageWith<'shared' | 'location' | 'encryptionKey'>;
 
 /** One of the two nodes. */
 export interface Member {
@@ -18,14 +20,14 @@ export interface Member {
   readonly addresses: readonly string[];
   readonly surveyed: SurveyedCluster;
   /** `address`: that of the storage's server; undefined: it has none. */
-  readonly definitions: readonly (StorageDefinition & { readonly address: string | undefined })[];
+  readonly definitions: readonly (Definition & { readonly address: string | undefined })[];
 }
 export type Members = readonly [Member, Member];
 
 /** A storage as one node has defined it. */
 export interface Access {
   readonly member: Member;
-  readonly definition: StorageDefinition;
+  readonly definition: Definition;
   readonly view: StorageView;
   /** The other node has this ID for a different storage, so an inventory cannot list it. */
   readonly isAmbiguous: boolean;
@@ -36,6 +38,15 @@ export interface Store {
   /** The node that is, or runs, its server; null: neither. */
   readonly host: Member | null;
   readonly accesses: readonly Access[];
+}
+
+/** Whether the plan must know where the storage is: a job writes to it, both nodes may reach its backups, or a guest serves it. */
+export function affectsPair(id: string, { storages, jobs, guests }: SurveyedCluster): boolean {
+  return (
+    jobs?.some(({ enabled, storage }) => enabled && storage === id) === true ||
+    storages.some(({ storage, shared, content }) => storage === id && shared && content.includes('backup')) ||
+    guests.some(({ serves }) => serves?.includes(id))
+  );
 }
 
 export function storesOf(members: Members): Store[] {

@@ -186,7 +186,11 @@ async function missingCommands(
   { cluster, bases }: ClusterPlan,
   { invocation: { signal }, log }: InitContext,
 ): Promise<string[]> {
-  const definitions = await root.inspect.storages({ signal });
+  const definitions = await root.inspect.storages({
+    signal,
+    settings: ['location'],
+    isNeeded: (id, type) => type === 'pbs' || bases.some(({ storage }) => id === frequentStorageOf(storage)),
+  });
   const commands: string[] = [];
   for (const base of bases) {
     const id = frequentStorageOf(base.storage);

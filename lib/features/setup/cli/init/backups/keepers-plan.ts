@@ -7,7 +7,7 @@ import { isNightly, protectingJobs } from '../../../../../decide/backups/nightly
 import { mayHaveVmid } from '../../../../../decide/copies/clusters-and-vmids.ts';
 import { valueIn } from '../../../../../inventory/edit.ts';
 import type { GuestView } from '../../../../../model/cluster/guest-view.ts';
-import type { BackupJob, StorageDefinition, BackupView } from '../../../../../model/cluster/storage.ts';
+import type { BackupJob, StorageWith, BackupView } from '../../../../../model/cluster/storage.ts';
 import { backupStoragesIn } from '../../../../../model/inventory/backup-storages.ts';
 import { DEFAULT_COPY, type ProtectedGuest } from '../../../../../model/inventory/inventory.ts';
 import type { ShellReadDeps } from '../../../../../observe/nodes/shell-reads.ts';
@@ -25,7 +25,7 @@ import {
 } from '../../../../doctor/decide/backups/space-budget.ts';
 import type { ClusterContext, DoctorContext } from '../../../../doctor/decide/context.ts';
 import { readArchiveFacts } from '../../../../doctor/observe/archive-facts.ts';
-import { placeOn, type NodePlace } from '../../../../keeper/decide/layout.ts';
+import { isKeeperStorage, placeOn, type NodePlace } from '../../../../keeper/decide/layout.ts';
 import { readReplaceable } from '../../../observe/replaceable.ts';
 
 /** What `init` has read as root. */
@@ -33,7 +33,7 @@ export interface KeeperSurvey extends SpaceFacts {
   readonly context: DoctorContext;
   readonly cluster: ClusterContext;
   readonly sites: readonly NodePlace[];
-  readonly definitions: readonly StorageDefinition[];
+  readonly definitions: readonly StorageWith<'mount' | 'retention' | 'nodes'>[];
   /** The guests that get `backup.copy`, each with its new `backup.storage`. */
   readonly lists: ReadonlyMap<ProtectedGuest, readonly string[]>;
   /** Those whose backups would fail with their present node. */
@@ -74,12 +74,10 @@ export async function surveyKeepers(
   cluster: ClusterContext,
   { runtime, signal }: Pick<ShellReadDeps, 'runtime'> & { readonly signal: AbortSignal },
 ): Promise<KeeperSurvey> {
-  const [{ guests, storages: views }, definitions, listedJobs] = await Promise.all([
+  const [{ guests, storages: views }, listedJobs] = await Promise.all([
     root.resources({ signal }),
-    root.inspect.storages({ signal }),
     root.inspect.backupJobs({ signal }),
   ]);
-  const jobs = withStorageNodes(listedJobs, definitions);
   const nodes = (cluster.view?.nodes ?? []).map(({ name }) => name).toSorted();
   // A guest may later run on the node that serves its storage.
   const members = placedGuests(cluster).filter((each) =>
@@ -92,6 +90,13 @@ export async function surveyKeepers(
     members.map(({ guest }) => guest.backup.copy?.from).find(Boolean) ??
     ids.find(isOnEachNode) ??
     DEFAULT_COPY.from;
+  const inUse = new Set([from, ...ids, ...listedJobs.map(({ storage }) => storage)]);
+  const definitions = await root.inspect.storages({
+    signal,
+    settings: ['mount', 'retention', 'nodes'],
+    isNeeded: (storage, type) => inUse.has(storage) || isKeeperStorage({ storage, type }),
+  });
+  const jobs = withStorageNodes(listedJobs, definitions);
   const having = nodes.filter((node) =>
     views.some(
       (view) => view.node === node && view.storage === from && view.active && view.content.includes('backup'),

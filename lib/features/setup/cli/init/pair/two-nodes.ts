@@ -11,6 +11,7 @@ import { buildDraft, clusterNameOf } from '../../../inventory/draft/build.ts';
 import type { DraftCanary, StorageChoice } from '../../../inventory/draft/draft.ts';
 import {
   backupPlanOf,
+  affectsPair,
   chooseTargets,
   otherOf,
   storesOf,
@@ -111,8 +112,13 @@ async function surveyNode(connection: Connection, context: InitContext): Promise
   const { name = '', ip = null } = contact.names.nodes[0] ?? {};
   const { cidrs, gateways } = await api.survey.nodeNetwork(name, { signal });
   const surveyed = await surveyContact(api, contact, context, { gateways });
+  const storages = await api.inspect.storages({
+    signal,
+    settings: ['shared', 'location', 'encryptionKey'],
+    isNeeded: (id) => affectsPair(id, surveyed),
+  });
   const definitions = await Promise.all(
-    (await api.inspect.storages({ signal })).map(async (definition) => {
+    storages.map(async (definition) => {
       const { server } = definition.location;
       return { ...definition, address: server && ((await runtime.route?.(server))?.address ?? server) };
     }),
