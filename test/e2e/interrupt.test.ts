@@ -50,7 +50,7 @@ async function stopAt(
 }
 
 const INTERRUPTED =
-  /proxwarden: (op-\S+) \((\w+)\) was interrupted after [a-z ]+; its progress is in the journal(?:, and the \w+ of CT \d+ on pve\d is still running)?\n {2}→ to finish it, run `proxwarden failover \2 --resume \1`; the next check-and-failover does that too\n$/;
+  /proxwarden: (op-\S+) \((\w+)\) was interrupted after [a-z ]+; its progress is in the journal(?:, and the \w+ of CT \d+ on pve\d is still running)?\n {2}→ to finish it(?: without a failover)?, run `proxwarden failover \2 --resume \1`; the next check-and-failover does that too\n$/;
 
 /** Only the interrupted command needs a separate process. waits/steps.test.ts covers each step of every operation. */
 describe('an interrupted process', { concurrency: 3 }, () => {

@@ -112,7 +112,7 @@ function chooseFrom(
     } else if (chosen !== null)
       rejected.push({
         what: backup.volid,
-        why: `${backup.at === chosen.at ? 'as old as' : 'older than'} ${chosen.volid}`,
+        why: `${relationTo(chosen, backup)} ${chosen.volid}`,
       });
     else if (
       rules.named === undefined &&
@@ -291,4 +291,9 @@ export function acceptLossStep(
 ): Step {
   const { volid, acceptAgeMs } = acceptedBackup(backup, rules);
   return proxwarden('failover', name, { backup: volid, 'accept-data-loss': `${acceptAgeMs / HOUR_MS}h` });
+}
+
+function relationTo(chosen: BackupView, backup: BackupView): string {
+  if (archiveOf(backup.volid) === archiveOf(chosen.volid)) return 'a duplicate of';
+  return backup.at === chosen.at ? 'as old as' : 'older than';
 }

@@ -21,6 +21,9 @@ const LONG_MS = 5 * MINUTE_MS;
 /** A measured estimate is within a quarter, and an assumed speed may be further off. */
 const TOLERANCE = 1.5;
 
+/** What a move from an online node takes besides its backup, restore and start: the shutdown, and the steps between. */
+const STOP_MS = 10_000;
+
 export interface Forecast {
   /** In the order of their restores, beginning with the failovers in progress. */
   readonly guests: readonly GuestForecast[];
@@ -72,6 +75,7 @@ export function forecast(
     const { container, from, target, startup, takes } = action;
     const guest = inventory.guests[container];
     const way = estimator.move(action, guest !== undefined && hasOnlyStatusCheck(guest));
+    const moveMs = way.restoreMs + (action.sourceAlive && way.restoreMs > 0 ? STOP_MS : 0);
     return {
       container,
       priority: guest?.priority ?? 0,
@@ -83,8 +87,8 @@ export function forecast(
       everyMs: 0,
       target: nodeKey(target),
       storage: `${from.cluster}/${takes?.backups ?? ''}`,
-      downMs: way.restoreMs + way.answerMs,
-      way: { ...way, restoreMs: Math.max(way.archiveMs + way.restoreMs - spentMs, 0) },
+      downMs: moveMs + way.answerMs,
+      way: { ...way, restoreMs: Math.max(way.archiveMs + moveMs - spentMs, 0) },
     };
   });
   const times = estimateRecoveryTimes(failovers, inventory.limits);

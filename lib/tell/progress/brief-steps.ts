@@ -26,6 +26,6 @@ export function isRoutine({ step, note, [INTERNAL]: internal }: StepDone): boole
 }
 
 /** Whether the step is named after the copy or backup that it removes, which its note names again. */
-export function namesItsSubject({ step }: StepDone): boolean {
+export function namesItsSubject(step: string): boolean {
   return /^(?:delete|remove|release) \S+\//.test(step);
 }

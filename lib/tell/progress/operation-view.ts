@@ -7,6 +7,7 @@ import { printable } from '../../util/text.ts';
 import { formatDuration } from '../../util/units.ts';
 import { toAscii } from '../formats/ascii.ts';
 import { wrapText } from '../formats/wrap.ts';
+import { namesItsSubject } from './brief-steps.ts';
 
 interface Result {
   readonly kind: 'done' | 'failed' | 'skipped' | 'unstarted' | 'cut';
@@ -60,7 +61,7 @@ export function createOperationView(
   planned: readonly string[],
   { brief, ...terminal }: TerminalInfo & { readonly brief: boolean },
 ): OperationView {
-  const slots = new Map<string, Slot>(planned.map((name) => [name, createSlot(name)]));
+  const slots = new Map<string, Slot>(planned.map((name) => [name, createSlot(name, brief)]));
   const first = [...slots.values()];
   const places = Array.from({ length: EXTRA }, () => createTaskSlot<Slot>());
   let used = 0;
@@ -69,7 +70,7 @@ export function createOperationView(
 
   function extra(name: string): Slot {
     skip([...slots.keys()], 'skipped');
-    const slot = createSlot(name);
+    const slot = createSlot(name, brief);
     slots.set(name, slot);
     places[used]?.take(slot);
     used += 1;
@@ -161,12 +162,12 @@ async function drawStep(
   if (!isNotable && !/warning:|`/.test(note)) void collapsed.then(hide);
 }
 
-function createSlot(name: string): Slot {
+function createSlot(name: string, brief: boolean): Slot {
   let resolve: (result: Result) => void = () => undefined;
   const result = new Promise<Result>((done) => (resolve = done));
   const slot: Slot = {
     name,
-    label: stepLabel(name),
+    label: brief && namesItsSubject(name) ? name.slice(0, name.indexOf(' ')) : stepLabel(name),
     result,
     settle(outcome) {
       slot.settled = true;

@@ -25,6 +25,8 @@ const ENTRY: StorageSpec = { ...PBS, id: 'pbs-frequent', namespace: 'frequent' }
 async function stage(t: TestContext) {
   const storages: StorageSpec[] = [
     { id: 'local', type: 'lvmthin', path: '/x', content: ['rootdir', 'images'] },
+    // An unreadable setting of another storage must not matter.
+    { id: 'isos', type: 'dir', path: '/z', content: ['iso'], pruneBackups: 'keep-last=many' },
     PBS,
   ];
   const { root, initContext, passwordFile } = await rootStage(t, (world) => ({

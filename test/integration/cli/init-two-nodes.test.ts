@@ -17,11 +17,13 @@ import {
   type Replies,
 } from './init-two-nodes-stage.ts';
 
+/** Its unreadable setting must not matter. */
+const ISOS = { id: 'isos', type: 'dir', path: '/isos', content: ['iso'], pruneBackups: 'keep-last=many' };
 const SERVERS = [LOCAL, serverOn('pve1'), serverOn('pve2')];
 const NAS = { id: 'nas', type: 'nfs', content: ['backup'], shared: true, export: 'nas', server: '10.0.0.9' };
 const HOME = {
   pve1: {
-    storages: SERVERS,
+    storages: [...SERVERS, ISOS],
     containers: [
       guest('pve1', 100, 'web', 'http 10.0.0.21:80'),
       guest('pve1', 101, 'resolver', 'dns 10.0.0.53:53'),

@@ -75,7 +75,7 @@ story('a warning that asks for something has that as its step', { nodes: 3 }, as
   await play.minutes(5);
   assert.match(
     received().at(-1)?.text ?? '',
-    /^→ Run `proxwarden backup web`\.$[^]*the copy has no backup yet/m,
+    /^→ Run `proxwarden backup web`\.$[^]*CT 1000101 has no backup yet/m,
   );
 });
 

@@ -177,16 +177,16 @@ test('the steps of a single failover stay on the screen with their times, apart 
 
 test('without --verbose, a step appears only if it has a result, or lasts', async () => {
   const events = [
-    { ...EVENTS['operation-started'], steps: ['hooks before', 'retire', 'restore', 'hooks after'] },
+    { ...EVENTS['operation-started'], steps: ['hooks before', 'delete pve2/101@3', 'restore', 'hooks after'] },
     step('hooks before', 'step-started'),
     { ...EVENTS['step-done'], step: 'hooks before', skipped: true as const },
-    step('retire', 'step-started'),
-    step('retire', 'step-done'),
+    step('delete pve2/101@3', 'step-started'),
+    step('delete pve2/101@3', 'step-done'),
     step('restore', 'step-started'),
   ];
   const { screen } = await draw(events, { brief: true, staysMs: 1500 });
   assert.doesNotMatch(screen, /hooks/);
-  assert.match(screen, /disable autostart \[1 s\]: restored\n[^\n]* restore\n/);
+  assert.match(screen, /delete \[1 s\]: restored\n[^\n]* restore\n/);
 });
 
 test('without --verbose, a finished operation of several keeps only its warnings, and a failed one all its steps', async () => {

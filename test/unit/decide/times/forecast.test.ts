@@ -75,10 +75,10 @@ test('a restore in progress counts with its remaining time', () => {
   assert.equal(seconds(forecastOf(ALL, { running, now: NOW + 600_000 })), 'cloud 401, web 422, wiki 503');
 });
 
-test("a failback's downtime has its backup and restore, but neither the queue nor the original's archive", () => {
+test("a failback's downtime has its stop, backup and restore, but neither the queue nor the original's archive", () => {
   const archive = { storage: 'nas', acceptedLosses: [], testOn: { node: 'pve2', storage: 'local' } };
   const back = { mode: 'planned', sourceAlive: true, volid: null, ownVmid: { over: null, archive } } as const;
   const times = forecastOf([actionOf('web', back), actionOf('wiki', back)]);
-  assert.equal(seconds(times, 'downMs'), 'web 41, wiki 158');
-  assert.equal(seconds(times), 'web 82, wiki 398');
+  assert.equal(seconds(times, 'downMs'), 'web 51, wiki 168');
+  assert.equal(seconds(times), 'web 92, wiki 418');
 });

@@ -96,7 +96,7 @@ function foreignMounts(
       cluster,
       name: storage,
       host: '',
-      text: `storage ${storage} is mounted outside of Proxmox VE; the prediction assumes that its server does not run on ${node}`,
+      text: `storage ${storage} is mounted outside of Proxmox VE; the prediction assumes that its server does not run on ${node}, which only a storage of type NFS or SMB would show`,
     }));
 }
 

@@ -80,6 +80,8 @@ async function offerFixes(
   // The closing lines report a missing alert target, and the command for the other node of a mutual pair.
   const problems = diagnosis.findings
     .filter(({ id, level }) => level !== 'note' && id !== 'notify-none' && id !== 'instance-silent')
+    // Many networks have only their router as a canary, and `doctor` keeps warning of that.
+    .filter(({ id }) => id !== 'canaries-one')
     // Two nodes whose owner lowers the votes after a failure are a normal setup.
     .filter(({ id, level }) => id !== 'quorum-fragile' || level === 'fail');
   for (const group of groupedFindings(problems)) {
@@ -102,7 +104,9 @@ async function offerFixes(
   if (fixes.size > 0) log('ProxWarden does this for you. A test restore follows.');
   const isAgreed =
     fixes.size > 0 && (result.isPlanned === true || (await askOrDefault(context, 'Fix this now?', true)));
-  if (isAgreed) for (const step of fixes.values()) await run(argumentsOf(step));
+  for (const [command, step] of isAgreed ? fixes : [])
+    if ((await run(argumentsOf(step))) !== EXIT.ok)
+      unfixed.unshift(`  \`${command}\` did not succeed; fix the cause above, and run it again`);
   if (unfixed.length > 0) {
     log('\nAction required (`proxwarden doctor` shows the fixes):');
     for (const line of new Set(unfixed)) log(line);
