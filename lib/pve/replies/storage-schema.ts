@@ -74,7 +74,9 @@ export interface StorageSelection<K extends StorageSetting = StorageSetting> {
   readonly isNeeded?: ((storage: string, type: string) => boolean) | undefined;
 }
 
-export function storageDefinitionsReply({ settings, only, isNeeded }: StorageSelection = {}): z.ZodType<DefinitionRow[]> {
+export function storageDefinitionsReply({ settings, only, isNeeded }: StorageSelection = {}): z.ZodType<
+  DefinitionRow[]
+> {
   const usedPart = (row: Record<string, unknown>): Record<string, unknown> => {
     const fields = fieldsOf(row['type']);
     const used = (settings?.map((setting) => fields[setting]) ?? Object.values(fields)).flat();

@@ -177,7 +177,10 @@ test('the steps of a single failover stay on the screen with their times, apart 
 
 test('without --verbose, a step appears only if it has a result, or lasts', async () => {
   const events = [
-    { ...EVENTS['operation-started'], steps: ['hooks before', 'delete pve2/101@3', 'restore', 'hooks after'] },
+    {
+      ...EVENTS['operation-started'],
+      steps: ['hooks before', 'delete pve2/101@3', 'restore', 'hooks after'],
+    },
     step('hooks before', 'step-started'),
     { ...EVENTS['step-done'], step: 'hooks before', skipped: true as const },
     step('delete pve2/101@3', 'step-started'),

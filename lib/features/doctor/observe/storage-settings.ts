@@ -12,7 +12,10 @@ export async function readableStorageSettings(
   const [kinds, retentions, locations] = await Promise.all([
     orUnknown(inspect.storages({ signal, settings: ['shared', 'sparse'] }), signal),
     orUnknown(inspect.storages({ signal, settings: ['retention'], isNeeded: () => false }), signal),
-    orUnknown(inspect.storages({ signal, settings: ['location', 'encryptionKey'], isNeeded: () => false }), signal),
+    orUnknown(
+      inspect.storages({ signal, settings: ['location', 'encryptionKey'], isNeeded: () => false }),
+      signal,
+    ),
   ]);
   if (kinds === undefined) return null;
   return kinds.map(({ storage, type, shared, sparse }) => {

@@ -141,6 +141,11 @@ function serverCommands(id: string, server: string): string[] {
 function freeId(wanted: string, members: Members): string {
   for (let n = 1; ; n += 1) {
     const id = n === 1 ? wanted : `${wanted}-${n}`;
-    if (!members.some(({ definitions, surveyed }) => [...definitions, ...surveyed.storages].some(({ storage }) => storage === id))) return id;
+    if (
+      !members.some(({ definitions, surveyed }) =>
+        [...definitions, ...surveyed.storages].some(({ storage }) => storage === id),
+      )
+    )
+      return id;
   }
 }

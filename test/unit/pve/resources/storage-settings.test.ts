@@ -53,7 +53,10 @@ for (const setting of SETTINGS) {
 
     await assert.rejects(inspect.storages({ isNeeded: (storage) => storage === 'local' }), error);
     const choices = await inspect.storages({ isNeeded: (storage) => storage === 'nas' });
-    assert.deepEqual(choices.map(({ storage }) => storage), ['nas']);
+    assert.deepEqual(
+      choices.map(({ storage }) => storage),
+      ['nas'],
+    );
 
     const isPartOfLocation = setting === 'server' || setting === 'mount';
     const others = SETTINGS.filter((each) => each !== setting && (!isPartOfLocation || each !== 'location'));

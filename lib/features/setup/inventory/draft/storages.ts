@@ -74,7 +74,10 @@ export function freeBytes({ total, used }: StorageView): number {
 }
 
 /** Whether the storage is local to each node. `/var/lib/vz` is on the system disk, even if it is marked as shared. */
-export function isNodeLocalStorage({ shared, location }: Pick<StorageDefinition, 'shared' | 'location'>): boolean {
+export function isNodeLocalStorage({
+  shared,
+  location,
+}: Pick<StorageDefinition, 'shared' | 'location'>): boolean {
   return !shared || location.path === SYSTEM_STORAGE_PATH;
 }
 
