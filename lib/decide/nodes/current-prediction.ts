@@ -81,17 +81,24 @@ export function currentPrediction(known: Known): Prediction | Unchecked {
     .toSorted(([, a], [, b]) => b.at - a.at);
   const returned = before.find((place) => !offline.includes(place)) ?? last?.[0];
   if (returned !== undefined) return { kind: 'returned', node: parseNodeKey(returned).node };
-  const node = differenceOf(newest.basis?.maintenance, seen?.maintenance);
+  return (seen && changeOfService(newest, seen)) ?? newest;
+}
+
+/** A node or a storage that has gone out of service since the prediction, or is back in service. */
+function changeOfService({ basis }: Prediction, seen: Basis): Unchecked | undefined {
+  const node = differenceOf(basis?.maintenance, seen.maintenance);
   if (node !== undefined) return { kind: 'maintenance', node: parseNodeKey(node).node };
-  const storage = differenceOf(newest.basis?.inactive, seen?.inactive);
+  const storage = differenceOf(basis?.inactive, seen.inactive);
   return storage === undefined
-    ? newest
+    ? undefined
     : { kind: 'storage', storage: storage.slice(storage.indexOf('/') + 1) };
 }
 
-/** An entry that only one of the lists has; undefined also if the second is unknown. */
-function differenceOf(before: readonly string[] = [], after: readonly string[] = before): string | undefined {
-  return [...after, ...before].find((each) => before.includes(each) !== after.includes(each));
+/** An entry that only one of the lists has. */
+function differenceOf(before: readonly string[] | undefined, after: readonly string[]): string | undefined {
+  return (
+    after.find((each) => before?.includes(each) !== true) ?? before?.find((each) => !after.includes(each))
+  );
 }
 
 /** A prediction is about the node that the guest was on. */

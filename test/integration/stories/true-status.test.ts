@@ -125,7 +125,8 @@ for (const [fences, more] of [
 
 test('the prediction is renewed after a reboot, once the node has had time to settle', () =>
   playHome({ ...AUTOMATIC, world: NIGHTLY }, [
-    ...DAY.with(-1, 'cron 2'),
+    ...DAY.slice(0, -1),
+    'cron 2',
     'kill pve3',
     'cron 2',
     'revive pve3',
