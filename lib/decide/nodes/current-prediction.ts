@@ -24,7 +24,8 @@ export type Unchecked =
   | { readonly kind: 'offline' | 'returned' | 'maintenance'; readonly node: string }
   | { readonly kind: 'storage'; readonly storage: string };
 
-type Basis = Required<NonNullable<Prediction['basis']>>;
+type StoredBasis = NonNullable<Prediction['basis']>;
+type Basis = { [Key in keyof StoredBasis]-?: NonNullable<StoredBasis[Key]> };
 
 /** What a prediction depends on, as far as each poll sees it. */
 export function basisOf(
