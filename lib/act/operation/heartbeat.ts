@@ -1,5 +1,6 @@
 /** Renews an operation's lease while the operation is running. */
 
+import { isTask } from '../../model/cluster/guest-kind.ts';
 import type { Operation, TaskRecord } from '../../model/operation.ts';
 import { LockedError, StateError } from '../../util/errors.ts';
 import { MINUTE_MS } from '../../util/units.ts';
@@ -61,14 +62,19 @@ export async function whileRenewing<T>(
   }
 }
 
-/** Records now and then that a task is still running, so that a long one does not age its operation. */
+/**
+ * Records now and then that a task is still running, so that a long one does not age its operation. A restore is recorded
+ * at once: if its node fails, only that shows that the partial copy is ours, and so has never run.
+ */
 export function recordRunning(
   { op, operations, runtime }: ActContext & { readonly op: Operation },
   task: TaskRecord,
 ): void {
   const now = runtime.clock.now();
-  if (now - (task.runningAt ?? task.requestedAt) < RECORD_RUNNING_MS) return;
-  task.runningAt = now;
+  const isNews = isTask(task, 'restore') && task.ran !== true;
+  if (isNews) task.ran = true;
+  else if (now - (task.runningAt ?? task.requestedAt) >= RECORD_RUNNING_MS) task.runningAt = now;
+  else return;
   tryToWrite(() => operations.save(op));
 }
 

@@ -177,7 +177,6 @@ export async function awaitTask(
       if (message.percent !== before.percent || message.bytes !== before.bytes) progressAt = clock.now();
     },
     onProgress: ({ elapsedMs, silent }) => {
-      if (silent === null && isTask(task, 'restore')) task.ran = true;
       if (silent === null) recordRunning(context, task);
       isLogCurrent = silent === null;
       watch?.();
