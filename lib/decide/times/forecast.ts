@@ -13,16 +13,13 @@ import { sum } from '../../util/lists.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { sortForRecovery } from '../placement/recovery-order.ts';
 import { unwrittenBytes } from '../space/claims.ts';
-import { formatRoughDuration, type DurationEstimator } from './estimates.ts';
+import { formatRoughDuration, STOP_MS, type DurationEstimator } from './estimates.ts';
 import { estimateRecoveryTimes } from './queue.ts';
 
 /** A shorter recovery needs no announcement, since the message about its end soon follows. */
 const LONG_MS = 5 * MINUTE_MS;
 /** A measured estimate is within a quarter, and an assumed speed may be further off. */
 const TOLERANCE = 1.5;
-
-/** What a move from an online node takes besides its backup, restore and start: the shutdown, and the steps between. */
-const STOP_MS = 10_000;
 
 export interface Forecast {
   /** In the order of their restores, beginning with the failovers in progress. */
