@@ -19,11 +19,11 @@ export function recheckTime(
   if (ahead === null || (ahead.found.length === 0 && ahead.ifNodeDies === undefined)) return null;
   const outcomes = Object.values(ahead.ifNodeDies ?? {});
   const hasObstacle = ahead.found.length > 0 || outcomes.includes('blocked') || outcomes.includes('by-hand');
-  const delayMs = hasObstacle ? SETTLE_MS : UNHURRIED_MS;
   // A return in the future was recorded before the clock was set back.
-  const times = Object.values(returned ?? {}).flatMap(({ at }) => (at <= now ? [at + delayMs] : []));
-  const settledAt = Math.max(0, ...times);
-  return settledAt > ahead.at ? settledAt : null;
+  const last = Math.max(...Object.values(returned ?? {}).flatMap(({ at }) => (at <= now ? at : [])));
+  // An obstacle may come from a node that was not ready yet.
+  if (hasObstacle) return last + SETTLE_MS > ahead.at ? last + SETTLE_MS : null;
+  return last > ahead.at ? last + UNHURRIED_MS : null;
 }
 
 /** Whether the alert with this key is about missing nodes, and the last has returned since the daily check. */
