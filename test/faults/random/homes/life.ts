@@ -220,8 +220,9 @@ class Life {
       const { node: full } = home.layout.extras?.fullPool ?? {};
       if (full !== undefined && new RegExp(`free \\S+ \\S+ on [^;]*${full}`, 'i').test(text))
         home.otherData = 0;
-      for (const [, volid = ''] of text.matchAll(ASKS_FOR_VERIFICATION))
-        await home.steps(`verify ${volid} ok`);
+      const asked = [...text.matchAll(ASKS_FOR_VERIFICATION)].map(([, volid]) => volid);
+      for (const archive of home.stage.lab.storages.archives)
+        if (asked.includes(archive.volid)) archive.verification = 'ok';
       // As a last step, the owner gives up an original that cannot be archived.
       const losses =
         attempt < 2 ? [] : text.matchAll(/`proxwarden\s+(failback\s+\S+\s+--accept-loss\s+changes:\d+)`/g);
