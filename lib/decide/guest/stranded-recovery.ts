@@ -12,6 +12,7 @@ import { isSameVmid } from '../copies/clusters-and-vmids.ts';
 import { returnConfigStep, strandedText } from '../copies/stranded.ts';
 import type { GuestCase } from '../decision-input.ts';
 import { fail } from '../gate.ts';
+import { ensureOffStep } from '../remedies/failed-node.ts';
 
 /**
  * The gate once the copy's node is back. A moved config belongs with its disks, which are newer than any backup. Without
@@ -59,7 +60,7 @@ function silentHolderGate({ record, copies: { current } }: GuestCase, view: Clus
   return fail(
     'lineage',
     `${copy.node} is back online, but ${strandedText({ copy, movedTo: { node: current.node, onboot: null } })}, and ${current.node} does not respond`,
-    advice`make sure that ${current.node} is powered off; if it has not run the guest, ${reunionAdvice(view, copy, current.node)}`,
+    advice`${ensureOffStep(current.node)}; if it has not run the guest, ${reunionAdvice(view, copy, current.node)}`,
   );
 }
 
