@@ -70,11 +70,13 @@ export function recordRunning(
   { op, operations, runtime }: ActContext & { readonly op: Operation },
   task: TaskRecord,
 ): void {
+  if (isTask(task, 'restore') && task.ran !== true) {
+    task.ran = true;
+    operations.save(op);
+  }
   const now = runtime.clock.now();
-  const isNews = isTask(task, 'restore') && task.ran !== true;
-  if (isNews) task.ran = true;
-  else if (now - (task.runningAt ?? task.requestedAt) >= RECORD_RUNNING_MS) task.runningAt = now;
-  else return;
+  if (now - (task.runningAt ?? task.requestedAt) < RECORD_RUNNING_MS) return;
+  task.runningAt = now;
   tryToWrite(() => operations.save(op));
 }
 
