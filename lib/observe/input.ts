@@ -41,8 +41,6 @@ export interface ObserveInput {
   readonly requestedBackup?: string | undefined;
   /** The backup that the current copy was restored from is read too, because the copy's own may not restore. */
   readonly restoreFailed?: boolean | undefined;
-  /** That backup is also read if the copy's own would fail with its node. */
-  readonly predicts?: true;
   /** false: skips service checks, for cases where an online node's status is enough. Default true. */
   readonly services?: boolean | undefined;
   /**

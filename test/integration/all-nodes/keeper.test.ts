@@ -260,12 +260,13 @@ test('cleanup names what the job has left of a deleted copy', async (t) => {
   await play('run cleanup web --now --yes web', 'expect said /pvesm free local:\\S+1000101\\S+ on pve2/');
 });
 
-test('after a failback, audit counts on the backup of the move, and cleanup names the archive that it releases', async (t) => {
+test('after a failback, audit and drill count on the backup of the move, and cleanup names the archive that it releases', async (t) => {
   const play = await keepers(t, { usedMiB: 50 });
   await play(1, 'kill pve1', 3, 'as pve2', 'answer yes', 'run failover --node pve1', 'revive pve1', 4);
   await play('run failback web --original-vmid --yes', 'expect exit 0');
   // Until its first backup has arrived, a failover would restore the one that brought it home.
   await play('expect 0 archives of 101 on proxwarden-pve2', 'expect audit web by-hand');
+  await play('run drill web --dry-run', 'expect exit 3');
   await play(2, 'run cleanup web --now --yes web');
   const kept = play.stage.lab.storages.archives.filter(({ notes }) => notes.includes('kept archive'));
   assert.equal(kept.length, 1);

@@ -81,7 +81,7 @@ export async function collectFacts(input: ExamineInput): Promise<DoctorFacts> {
     .map((c) => c.name);
   const only = new Set(names);
   const [polled, clusters] = await Promise.all([
-    observe({ inventory, state, apis, runtime, signal, only, focus: only, predicts: true }),
+    observe({ inventory, state, apis, runtime, signal, only, focus: only }),
     Promise.all(
       [...access].map(async ([name, clusterAccess]) => {
         const cluster = inventory.clusters[name];
