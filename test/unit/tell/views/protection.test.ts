@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { currentPrediction } from '../../../../lib/decide/nodes/current-prediction.ts';
+import { recheckTime } from '../../../../lib/decide/nodes/recheck-after-return.ts';
 import type { Prediction } from '../../../../lib/model/state/prediction.ts';
 import { nodeRows } from '../../../../lib/tell/views/node-table.ts';
 import { guestTable, predictionNotes, verdictText } from '../../../../lib/tell/views/protection-text.ts';
@@ -156,4 +157,11 @@ test('a move ends only the prediction of its guest, and an earlier return ends n
     shown(w),
     /^1 of 2 guests is protected; db is up, but[^]*^failover of db not checked since the move/m,
   );
+});
+
+test('a clean daily check is repeated 15 minutes after a later return, and not after an earlier one', () => {
+  const recheckAfter = (at: number) =>
+    recheckTime({ ahead: checked().state.ahead, returned: { 'home/pve3': { at } } }, NOW);
+  assert.equal(recheckAfter(NOW - MINUTE), NOW + 14 * MINUTE);
+  assert.equal(recheckAfter(NOW - HOUR - MINUTE), null);
 });
