@@ -61,6 +61,14 @@ const midway: fc.Arbitrary<string> = fc
   )
   .map(([call, fault]) => `after /${call}/: ${fault}`);
 
+/** Only the node that has the guest can move it. */
+const move = (verb: string): string[] => ['pve1', 'pve2'].map((on) => `on ${on}: run ${verb} --yes &`);
+
+/** A fault that waits for a call or a write rarely fires without a move. */
+const disturbedMove: fc.Arbitrary<string[]> = fc
+  .tuple(fc.oneof(trouble(), midway).filter(isPossible), name)
+  .map(([fault, guest]) => [fault, ...move(`failover ${guest} --planned`), ...poll(2)]);
+
 const perhaps = (step: fc.Arbitrary<string>): fc.Arbitrary<string[]> => fc.array(step, { maxLength: 1 });
 
 /** The usual outages, each with a network fault or an event in the middle of the recovery. */
@@ -68,7 +76,6 @@ const opening: fc.Arbitrary<string[]> = fc
   .tuple(nodes, name, perhaps(linkFault), perhaps(midway))
   .chain(([[a, b], guest, link, event]) => {
     const failure = [`kill ${a}`, ...poll(3), ...event, ...confirm(b, a), ...poll(1)];
-    const move = (verb: string): string[] => [a, b].map((on) => `on ${on}: run ${verb} --yes &`);
     return fc.constantFrom(
       [...failure, ...link, `revive ${a}`, ...poll(2)],
       [
@@ -111,5 +118,9 @@ const anything: fc.Arbitrary<readonly string[]> = fc.oneof(
 );
 
 export const mutualSteps: fc.Arbitrary<string[]> = fc
-  .tuple(opening, fc.array(anything, { minLength: 2, maxLength: 14, size: 'max' }))
-  .map(([first, then]) => [...first, ...then.flat()]);
+  .tuple(
+    opening,
+    fc.array(anything, { minLength: 2, maxLength: 14, size: 'max' }),
+    fc.option(disturbedMove, { freq: 2 }),
+  )
+  .map(([first, then, before]) => [...(before ?? []), ...first, ...then.flat()]);
