@@ -90,18 +90,19 @@ function worldOf(layout: Layout, guests: readonly Guest[], extras: Extras): Worl
   const { gigabytes = 1, startup = {}, offAtBoot = [], hasSpareStorage, hasSecondVote, usesDns } = extras;
   const nas = extras.isNasNamed === true ? NAS_NAME : '10.0.0.9';
   const share = { content: ['backup'], shared: true, sizeMiB: 4e6 };
-  const shares =
-    layout === 'pair' && extras.hasPairNas !== true
-      ? Object.entries(ADDRESSES).map(([node, server]) => ({
-          ...share,
-          id: `pbs-${node}`,
-          export: node,
-          type: 'pbs',
-          server,
-        }))
-      : [{ ...share, id: 'nas', export: 'nas', type: 'nfs', server: nas }].filter(
-          () => !layout.endsWith('no NAS'),
-        );
+  const hasNas = layout === 'pair' ? extras.hasPairNas === true : !layout.endsWith('no NAS');
+  // In a pair, `init` insists on a storage that survives each node, which a NAS in a guest does not.
+  const servers = layout === 'pair' && (!hasNas || extras.vaultOn !== undefined) ? ADDRESSES : {};
+  const shares = [
+    ...(hasNas ? [{ ...share, id: 'nas', export: 'nas', type: 'nfs', server: nas }] : []),
+    ...Object.entries(servers).map(([node, server]) => ({
+      ...share,
+      id: `pbs-${node}`,
+      export: node,
+      type: 'pbs',
+      server,
+    })),
+  ];
   const clusterOf = (nodes: readonly string[]): object => {
     const own = guests.filter(({ node }) => nodes.includes(node));
     const storage = shares.find(({ id }) => id !== `pbs-${nodes[0]}`)?.id ?? 'local';
