@@ -93,6 +93,21 @@ No protected guest runs on pve2 and pve3.
   );
 });
 
+for (const [room, down] of [
+  [1, ['ct1']],
+  [2, []],
+] as const)
+  test(`a guest with an outdated backup gets the memory that \`failover --node\` leaves, with room for ${room}`, async () => {
+    const found = await audit((p) => {
+      crowded(p, room, [1, 4], [1]);
+      p.files['home.yaml'] = unplugged(p.files['home.yaml'] ?? '');
+    });
+    assert.deepEqual(
+      staysDown(found).map(({ container }) => container),
+      down,
+    );
+  });
+
 test('with many guests, lists only the problems and counts the rest', async () => {
   const many = Array.from({ length: 90 }, (_, n) => n + 10);
   const found = await audit((p) => {

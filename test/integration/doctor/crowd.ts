@@ -5,8 +5,11 @@ import { healthyInventory, type DoctorSetup } from './run-doctor.ts';
 
 const THERE = [1, 4, 5, 6];
 
-/** Puts the containers `there` on pve1. Their only target is pve2, which has memory for `room` of them. */
-export function crowded(setup: DoctorSetup, room: number, there = THERE): void {
+/**
+ * Puts the containers `there` on pve1. Their only target is pve2, which has memory for `room` of them. The backups of
+ * those in `outdated` are too old.
+ */
+export function crowded(setup: DoctorSetup, room: number, there = THERE, outdated: number[] = []): void {
   const world = worldOf(
     WorldFile.parse({
       nodes: [
@@ -21,7 +24,7 @@ export function crowded(setup: DoctorSetup, room: number, there = THERE): void {
         memoryMiB: 1024,
         serves: [`http 10.0.0.${100 + n}:80`],
       })),
-      backups: there.map((n) => ({ vmid: 100 + n, age: '4h' })),
+      backups: there.map((n) => ({ vmid: 100 + n, age: outdated.includes(n) ? '60h' : '4h' })),
     }),
   );
   setup.world = { ...world, nodes: world.nodes.map((node, n) => ({ ...node, ip: `10.0.0.${11 + n}` })) };
