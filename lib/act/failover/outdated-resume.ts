@@ -1,8 +1,9 @@
 /**
- * Ends an interrupted failover that resumes on an outdated view. A node that missed the failover does not know its
- * copy, so the remaining steps would fail as if the target were at fault, and the copy's newer data would be given up.
+ * Ends an interrupted failover that resumes on an outdated view or journal. Neither knows its copy, so the remaining
+ * steps would fail as if the target were at fault, and the copy's newer data would be given up.
  */
 
+import { copyName } from '../../decide/copies/names.ts';
 import { nodesThatMissedFailover, outdatedText } from '../../decide/copies/outdated-view.ts';
 import { outdatedCopy } from '../../model/cluster/outdated-view.ts';
 import type { FailoverAction } from '../../model/decision.ts';
@@ -41,9 +42,29 @@ export async function endOnOutdatedView(
   await state.update((s) => {
     s.containers[guest.name] = { ...(s.containers[guest.name] ?? emptyGuestState()), ...assumed };
   });
+  return cannotComplete(context, outdatedText(view, entry));
+}
+
+/**
+ * Returns null unless a power cut has undone the journal's record of a copy that a node's own record has kept. A rollback
+ * would let the original start.
+ */
+export function endOnOutdatedJournal(
+  context: OperationContext,
+  { from }: FailoverAction,
+): OperationOutcome | null {
+  const { op, guest, state } = context;
+  const current = state.read().containers[guest.name]?.current;
+  const journaled = (op.data.back ?? op.data.live ?? from).epoch;
+  return current?.operation === op.id && current.epoch > journaled
+    ? cannotComplete(context, `its journal has lost the start of ${copyName(current)} in a power cut`)
+    : null;
+}
+
+function cannotComplete({ guest }: OperationContext, why: string): OperationOutcome {
   return {
     status: 'failed',
-    text: `it cannot be completed, because ${outdatedText(view, entry)}`,
+    text: `it cannot be completed, because ${why}`,
     next: advice`${toRun(proxwarden('status', guest.name))} to see how to recover`,
   };
 }

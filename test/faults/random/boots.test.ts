@@ -18,9 +18,12 @@ const PLAIN = [1_584_915_640, 292_482_173, 1_885_674_008];
 /**
  * In 3, 16 and 22, the alert cannot get out. In 21, a second vote gives an outdated node its quorum. In the next one,
  * both nodes of a pair have a guest that waits. In the next, outdated configs prevail. In the next, the target
- * fails during a restore and stays off. In the last one, the state that prevails has not seen the failover.
+ * fails during a restore and stays off. In the next, the state that prevails has not seen the failover. In the last
+ * one, the journal has lost the copy's start.
  */
-const SAMPLE = [1, 2, 3, 4, 5, 6, 16, 21, 22, 33_899_174, 1_785_863_260, 1_431_114_917, 1_955_960_827];
+const SAMPLE = [
+  1, 2, 3, 4, 5, 6, 16, 21, 22, 33_899_174, 1_785_863_260, 1_431_114_917, 1_955_960_827, 645_139_497,
+];
 
 /** Seconds from the return of the power; null: the machine stays off until the end. */
 const delay = fc.constantFrom(0, 0, 20, 60, 130, 240, 420, null);

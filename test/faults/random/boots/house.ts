@@ -317,8 +317,9 @@ export class House {
       if (SHOW) console.log(stage.finish());
     } catch (error) {
       killRuns();
-      const events = stage
-        .finish()
+      const log = stage.finish();
+      if (SHOW) console.log(log);
+      const events = log
         .split('\n')
         .filter((line) => line !== '' && !/^\S+ +\w+:(err|out|exit|\$ .*check-and)/.test(line));
       throw new Error([String(error), ...events.slice(-LOG_LINES)].join('\n'), { cause: error });
