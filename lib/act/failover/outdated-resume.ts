@@ -17,11 +17,16 @@ import { observeGuestFresh } from '../operation/observe-fresh.ts';
 import type { OperationOutcome } from '../operation/outcome.ts';
 import type { OperationContext } from '../operation/steps.ts';
 
-/**
- * Returns null if the failover can continue. Otherwise it records the copy as the current one, so that the following
- * runs recognize the view too, and advise how to recover.
- */
-export async function endOnOutdatedView(
+/** Returns null if the failover can continue. */
+export async function endIfOutdated(
+  context: OperationContext,
+  action: FailoverAction,
+): Promise<OperationOutcome | null> {
+  return endOnOutdatedJournal(context, action) ?? endOnOutdatedView(context, action);
+}
+
+/** Records the copy as the current one, so that the following runs recognize the view too, and advise how to recover. */
+async function endOnOutdatedView(
   context: OperationContext,
   { from, sourceAlive }: FailoverAction,
 ): Promise<OperationOutcome | null> {
@@ -45,14 +50,8 @@ export async function endOnOutdatedView(
   return cannotComplete(context, outdatedText(view, entry));
 }
 
-/**
- * Returns null unless a power cut has undone the journal's record of a copy that a node's own record has kept. A rollback
- * would let the original start.
- */
-export function endOnOutdatedJournal(
-  context: OperationContext,
-  { from }: FailoverAction,
-): OperationOutcome | null {
+/** A node's own record can keep a copy whose start a power cut has taken from the journal. */
+function endOnOutdatedJournal(context: OperationContext, { from }: FailoverAction): OperationOutcome | null {
   const { op, guest, state } = context;
   const current = state.read().containers[guest.name]?.current;
   const journaled = (op.data.back ?? op.data.live ?? from).epoch;
