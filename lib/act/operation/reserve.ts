@@ -45,6 +45,9 @@ interface BackupKind {
 
 export type Space = NonNullable<TaskRecord['space']>;
 
+/** `queued`: the part of the floor that queued restores need. */
+type Admission = Space & { readonly queued?: number };
+
 export interface ArchiveWrite {
   readonly writer: Writer;
   /** What the restore that follows needs, by storage. */
@@ -117,6 +120,15 @@ export async function readBackupSpace(
       );
   }
   const space = await readSpace(context, place, storages, writer);
+  const queued = sum(
+    sharingDisk(storages, place).map((id) => awaitedOn(context, { ...place, storage: id }, writer)),
+  );
+  // Their restores lower the same free space, so only the admission can count them, and not the stop level.
+  if (queued > 0) {
+    const { last, dataBytes } = await knownSizes(context, place);
+    const { likely } = nextArchiveBytes(last === 0 ? undefined : last, dataBytes);
+    await assertSpare(context, place, { ...space, floor: space.floor + queued, queued }, likely);
+  }
   return assertSpare(
     context,
     place,
@@ -128,7 +140,7 @@ export async function readBackupSpace(
 async function assertSpare(
   context: OperationContext,
   place: BackupPlace,
-  space: Space,
+  space: Admission,
   bytes: number,
 ): Promise<Space> {
   if (space.free - bytes > space.floor) return space;
@@ -136,25 +148,34 @@ async function assertSpare(
   throw new NoSpaceError(text, { hint: next });
 }
 
-/** Explains why a backup did not fit into the space that was `free` before it, and records that for the alert. */
-export async function refuseBackup(
+/** The sizes of the guest's last archive there and of its data, each 0 if unknown, and the archives that can go. */
+async function knownSizes(
   context: OperationContext,
   place: BackupPlace,
-  space: Space,
-): Promise<SpaceRefusal> {
-  const { op, runtime } = context;
-  const { free, floor, where, pool } = tightest(place, space);
+): Promise<{ last: number; dataBytes: number; spare: DiskArchives['spare'] }> {
   const { all, spare, guests } = await archivesAt(context, place.cluster, place);
-  const dataBytes = guests.find(({ vmid }) => vmid === place.vmid)?.diskUsed ?? 0;
-  const temporary = space.hasTemporaryFiles === true ? dataBytes : 0;
   // A new copy has no archive yet, but is about as large as the one before it.
   const [earlier] = all
     .filter(({ vmid }) => mayHaveVmid(context.guest, place.cluster, vmid))
     .toSorted((a, b) => b.at - a.at);
-  const [last, tried] = [
-    lastArchiveBytes(all, place.vmid) ?? earlier?.size ?? 0,
-    Math.max(free - floor - temporary, 0),
-  ];
+  return {
+    last: lastArchiveBytes(all, place.vmid) ?? earlier?.size ?? 0,
+    dataBytes: guests.find(({ vmid }) => vmid === place.vmid)?.diskUsed ?? 0,
+    spare,
+  };
+}
+
+/** Explains why a backup did not fit into the space that was `free` before it, and records that for the alert. */
+export async function refuseBackup(
+  context: OperationContext,
+  place: BackupPlace,
+  space: Admission,
+): Promise<SpaceRefusal> {
+  const { op, runtime } = context;
+  const { free, floor, where, pool } = tightest(place, space);
+  const { last, dataBytes, spare } = await knownSizes(context, place);
+  const temporary = space.hasTemporaryFiles === true ? dataBytes : 0;
+  const tried = Math.max(free - floor - temporary, 0);
   // If the last archive would have fitted, the guest has grown.
   const bytes = Math.ceil(
     last > tried ? last : Math.max(nextArchiveBytes(undefined, dataBytes).likely, tried * GROWTH_FACTOR),
@@ -199,11 +220,8 @@ async function readSpace(
   // Unlike vzdump, a copy would not notice that the storage is inactive, which only the API reports.
   const byShell = writer === 'copy' ? null : await tryMeasuring(context, place);
   const account = accountOf(byShell?.status ?? (await statusOf(context, place.cluster, place)));
-  const here = storages.filter(({ node }) => node === place.node);
   const needOn = (id: string): number => (needs[id]?.node === place.node ? needs[id].bytes : 0);
-  const disk = here.find(({ storage }) => storage === place.storage);
-  // On ZFS, the restore takes its space from the same pool.
-  const restore = sum(here.filter((each) => sharesSpace(each, disk)).map(({ storage }) => needOn(storage)));
+  const restore = sum(sharingDisk(storages, place).map(needOn));
   const ofRestore = restore === 0 ? 0 : restore + floorFor(account, 'restore');
   const [free, floor] = [account.free, Math.max(floorFor(account, writer), ofRestore)];
   const thin = await readThinPool(context, place, storages);
@@ -213,10 +231,8 @@ async function readSpace(
     ({ node, storage }) => node === place.node && thin.storages.includes(storage),
   )?.storage;
   const name = id ?? thin.name;
-  // Guests that are down get their space first. The pool's own floor stays, since their restores lower its free space.
-  const running = writer === 'backup' ? context.operations.running() : [];
-  const awaited =
-    needOn(name) + awaitedBytes(running, context.state.read(), { node: place.node, storage: name });
+  // The pool's own floor stays, since the restores lower its free space.
+  const awaited = needOn(name) + awaitedOn(context, { ...place, storage: name }, writer);
   const ofPool = accountOf({ ...thin, type: 'lvmthin' }, awaited);
   const pool = {
     name,
@@ -229,15 +245,31 @@ async function readSpace(
   return { free, floor: Math.max(floor, Math.floor(free - spareFor(ofPool, writer))), pool, direct };
 }
 
+/** The storages that take their space from the same disk or ZFS pool as `place`. */
+function sharingDisk(storages: readonly StorageView[], place: NodeStorage): string[] {
+  const here = storages.filter(({ node }) => node === place.node);
+  const disk = here.find(({ storage }) => storage === place.storage);
+  return here.flatMap((each) => (sharesSpace(each, disk) ? each.storage : []));
+}
+
+/** What queued restores need there. Guests that are down get their space before a backup. */
+function awaitedOn({ operations, state }: GuestContext, place: NodeStorage, writer: Writer): number {
+  return writer === 'backup' ? awaitedBytes(operations.running(), state.read(), place) : 0;
+}
+
 /** The storage or its pool, whichever has less to spare. */
 function tightest(
   place: NodeStorage,
-  { free, floor, pool }: Space,
+  { free, floor, pool, queued = 0 }: Admission,
 ): { free: number; floor: number; where: NodeStorage; pool?: string } {
   const awaited = pool?.awaited ?? 0;
-  if (pool === undefined || pool.free - pool.floor - awaited > free - floor)
-    return { free, floor, where: place };
-  const needed = awaited === 0 ? '' : `, whose reserve includes ${formatSize(awaited)} for queued restores`;
+  const includes = (bytes: number): string =>
+    `whose reserve includes ${formatSize(bytes)} for queued restores`;
+  if (pool === undefined || pool.free - pool.floor - awaited > free - floor) {
+    const storage = queued === 0 ? place.storage : `${place.storage} (${includes(queued)})`;
+    return { free, floor, where: { ...place, storage } };
+  }
+  const needed = awaited === 0 ? '' : `, ${includes(awaited)}`;
   const where = { node: place.node, storage: `${pool.name} (the thin pool of ${place.storage}${needed})` };
   return { free: pool.free, floor: pool.floor + awaited, where, pool: pool.name };
 }

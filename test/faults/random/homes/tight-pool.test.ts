@@ -1,4 +1,4 @@
-/** The backups of the first copies share a thin pool with the restores that follow them. */
+/** The backups of the first copies share a thin pool or a ZFS pool with the restores that follow them. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -27,12 +27,16 @@ const LAYOUT: Layout = {
   failing: 'pve1',
 };
 
-for (const [free, guests, hasBackup] of [
-  [120, LAYOUT.guests, false],
-  [170, [guest(101, 100), guest(102, 30)], true],
+const TWO = [guest(101, 100), guest(102, 30)];
+
+for (const [isZfs, free, guests, hasBackup] of [
+  [false, 120, LAYOUT.guests, false],
+  [false, 170, TWO, true],
+  [true, 120, LAYOUT.guests, false],
+  [true, 190, TWO, true],
 ] as const)
-  test(`with ${free} GiB free, all guests recover, and the first copy has ${hasBackup ? 'a' : 'no'} backup`, async (t) => {
-    const home = await Home.build(t, { ...LAYOUT, guests });
+  test(`with ${free} GiB free on ${isZfs ? 'ZFS' : 'LVM-thin'}, all guests recover, and the first copy has ${hasBackup ? 'a' : 'no'} backup`, async (t) => {
+    const home = await Home.build(t, { ...LAYOUT, isZfs, guests });
     await home.init();
     await home.night();
     home.fillPool('pve2', 1 - free / POOL);
@@ -43,9 +47,10 @@ for (const [free, guests, hasBackup] of [
     assert.equal(
       home.archivesOf('ct102').some(({ vmid }) => vmid !== 102),
       hasBackup,
+      text,
     );
     assert.equal(
-      /thin pool of \S+, whose reserve includes [^)]+ for queued restores/.test(text.replaceAll(/\s+/g, ' ')),
+      /whose reserve includes [^)]+ for queued restores/.test(text.replaceAll(/\s+/g, ' ')),
       !hasBackup,
     );
   });
