@@ -34,6 +34,7 @@ export class Home {
   readonly #run: NodeHome['run'];
   readonly #t: TestContext;
   #obeyed = 0;
+  #backupCommands = 0;
   /** How often the owner has followed the advice to make the job smaller. */
   jobChanges = 0;
   /** The GiB of other data in the pool that `fillPool` has filled. */
@@ -50,6 +51,11 @@ export class Home {
     stage.ntfy.onReceived = (message) => {
       onReceived?.(message);
       this.#record(message.title, message.message);
+    };
+    const { program } = stage;
+    stage.program = (start) => {
+      if (start.argv[0] === 'backup') this.#backupCommands += 1;
+      return program(start);
     };
     const { storages } = stage.lab;
     // The lab gives the overhead of ext4 only to restored containers, but an overwritten original frees it too.
@@ -193,13 +199,15 @@ export class Home {
     const isWriting = (): boolean =>
       lab.busyNodes.length > 0 ||
       this.nodesOn().some((node) => lab.storages.partialBytes(`proxwarden-${node}`, node) > 0);
+    // A backup that is refused changes nothing, but the next guest has its turn.
+    const deeds = (): number => labs.calls.length + lab.events.length + this.#backupCommands;
     for (let [quiet, polls] = [0, 0]; quiet < 2; polls += 1) {
       assert.ok(polls < MAX_POLLS, 'the backups and their copying do not end');
-      const before = labs.calls.length + lab.events.length;
+      const before = deeds();
       await this.poll();
       await this.steps('wait 5s');
       while (isWriting()) await this.steps('wait 1m');
-      quiet = labs.calls.length + lab.events.length === before ? quiet + 1 : 0;
+      quiet = deeds() === before ? quiet + 1 : 0;
     }
   }
 

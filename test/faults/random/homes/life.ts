@@ -77,6 +77,8 @@ class Life {
   #promised: readonly string[] = [];
   /** The VMs whose size `audit` could not verify, each with its target. They do not count as protected. */
   #doubtful = new Map<string, string>();
+  /** By ZFS node that has got no archive during the failover: the free space that the restores alone have left. */
+  readonly #leftByRestores = new Map<string, number>();
   readonly #backups: Backups;
   /** By guest: since when it has had no backup of the last two days that would survive its node. */
   readonly #exposedSince = new Map<string, number>();
@@ -188,6 +190,9 @@ class Life {
       this.faults.add('17: no alert names the command that recovers the node');
     await home.type(`failover --node ${failing}`);
     await home.work();
+    for (const node of home.layout.isZfs ? home.nodesOn() : [])
+      if (!home.stage.lab.storages.archives.some((each) => each.node === node && each.at >= since))
+        this.#leftByRestores.set(node, Math.max(home.usage(node, 'local').free, POOL_STOP));
     for (const { name, used } of this.#ofFailing()) {
       const isUp = home.running(name) !== undefined;
       // `audit` has promised such a VM on the condition that its data fits, and the lab knows whether it does.
@@ -306,7 +311,7 @@ class Life {
       // Nothing can stop the owner's job, so an alert must name it.
       const isOwnersFault =
         backupsOn === 'local' && jobKeeps !== null && /\bjob nightly\b/.test(this.#toldSince(0));
-      if (free < reserve && !isOwnersFault)
+      if (free < Math.min(reserve, this.#leftByRestores.get(name) ?? Infinity) && !isOwnersFault)
         this.faults.add(`23: the system disk of ${name} falls below its reserve`);
       if (pool <= 0 && !(isZfs && isOwnersFault)) this.faults.add(`23: the pool of ${name} runs full`);
     }
