@@ -28,7 +28,8 @@ function factsIn(section: Section): string[] {
   const clauses = [section.headline, ...section.lines]
     .flatMap((line) => line.replaceAll(/`[^`]*`/g, '.').split(/[.;:] |[().]$|[()]/))
     .map((clause) => clause.trim().toLowerCase())
-    .filter((clause) => clause.split(' ').length >= 4);
+    // Two guests may have the same duration.
+    .filter((clause) => clause.split(' ').length >= 4 && !/^\d+ \w+ \d+ \w+$/.test(clause));
   return [...figures, ...clauses];
 }
 
