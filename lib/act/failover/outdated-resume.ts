@@ -22,7 +22,7 @@ export async function endIfOutdated(
   context: OperationContext,
   action: FailoverAction,
 ): Promise<OperationOutcome | null> {
-  return endOnOutdatedJournal(context, action) ?? endOnOutdatedView(context, action);
+  return (await endOnOutdatedJournal(context, action)) ?? endOnOutdatedView(context, action);
 }
 
 /** Records the copy as the current one, so that the following runs recognize the view too, and advise how to recover. */
@@ -51,13 +51,20 @@ async function endOnOutdatedView(
 }
 
 /** A node's own record can keep a copy whose start a power cut has taken from the journal. */
-function endOnOutdatedJournal(context: OperationContext, { from }: FailoverAction): OperationOutcome | null {
+async function endOnOutdatedJournal(
+  context: OperationContext,
+  { from }: FailoverAction,
+): Promise<OperationOutcome | null> {
   const { op, guest, state } = context;
+  const { back, live, started } = op.data;
   const current = state.read().containers[guest.name]?.current;
-  const journaled = (op.data.back ?? op.data.live ?? from).epoch;
-  return current?.operation === op.id && current.epoch > journaled
-    ? cannotComplete(context, `its journal has lost the start of ${copyName(current)} in a power cut`)
-    : null;
+  if (current?.operation !== op.id || current.epoch <= (back ?? live ?? from).epoch) return null;
+  // The withdrawn start of a later attempt leaves no live copy in the journal either.
+  if (started.includes(current.vmid)) return null;
+  await state.update(({ containers: { [guest.name]: record } }) => {
+    if (record !== undefined) record.unfinished = op.id;
+  });
+  return cannotComplete(context, `its journal has lost the start of ${copyName(current)} in a power cut`);
 }
 
 function cannotComplete({ guest }: OperationContext, why: string): OperationOutcome {
