@@ -123,18 +123,39 @@ export async function readBackupSpace(
   const queued = sum(
     sharingDisk(storages, place).map((id) => awaitedOn(context, { ...place, storage: id }, writer)),
   );
-  // Their restores lower the same free space, so only the admission can count them, and not the stop level.
-  if (queued > 0) {
-    const { last, dataBytes } = await knownSizes(context, place);
-    const { likely } = nextArchiveBytes(last === 0 ? undefined : last, dataBytes);
-    await assertSpare(context, place, { ...space, floor: space.floor + queued, queued }, likely);
-  }
+  const beside = queued === 0 ? {} : await admitBesideRestores(context, place, { ...space, queued });
   return assertSpare(
     context,
     place,
-    { ...space, hasTemporaryFiles: isServer ? undefined : hasTemporaryFiles },
+    { ...space, ...beside, hasTemporaryFiles: isServer ? undefined : hasTemporaryFiles },
     0,
   );
+}
+
+/**
+ * Throws NoSpaceError unless the archive fits beside the queued restores, and the unfinished backups that were admitted
+ * beside them. The stop level cannot count the restores, since they lower the same free space.
+ */
+async function admitBesideRestores(
+  context: OperationContext,
+  place: BackupPlace,
+  space: Space & { readonly queued: number },
+): Promise<Pick<Space, 'expected'>> {
+  const { last, dataBytes } = await knownSizes(context, place);
+  const expected = nextArchiveBytes(last === 0 ? undefined : last, dataBytes).likely;
+  const admitted = context.operations
+    .running()
+    .flatMap(({ id, steps }) => (id === context.op.id ? [] : steps))
+    .map(({ status, task }) =>
+      status === 'started' && task?.node === place.node ? (task.space?.expected ?? 0) : 0,
+    );
+  await assertSpare(
+    context,
+    place,
+    { ...space, floor: space.floor + space.queued + sum(admitted) },
+    expected,
+  );
+  return { expected };
 }
 
 async function assertSpare(
@@ -288,7 +309,7 @@ async function statusOf(
   return status;
 }
 
-/** Needs no quorum, since it only serves a message. */
+/** Needs no quorum, since it only serves a message or an estimate. */
 function archivesAt(
   { apis, guest, signal }: GuestContext,
   cluster: string,

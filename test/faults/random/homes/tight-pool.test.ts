@@ -54,3 +54,22 @@ for (const [isZfs, free, guests, hasBackup] of [
       !hasBackup,
     );
   });
+
+test('on ZFS, a backup that has yet to write its archive counts against the next one', async (t) => {
+  const home = await Home.build(t, { ...LAYOUT, isZfs: true, guests: [...TWO, guest(103, 31)] });
+  await home.init();
+  await home.night();
+  home.fillPool('pve2', 1 - 220 / POOL);
+  home.stage.lab.storages.backupFaults.set(1_000_102, { writing: (worker) => worker.sleep(60_000) });
+  await home.steps('kill pve1');
+  for (let minute = 0; minute < 4; minute += 1) await home.poll();
+  const { text } = await home.type('failover --node pve1');
+  const refused = text
+    .replaceAll(/\s+/g, ' ')
+    .matchAll(/(ct\d+): back up copy: warning: [^;]* for queued restores/g);
+  assert.deepEqual(
+    [...refused].map(([, name]) => name),
+    ['ct103'],
+    text,
+  );
+});
