@@ -248,6 +248,7 @@ class Life {
       await home.init();
     await home.work();
     home.lowest.clear();
+    this.#leftByRestores.clear();
     this.#exposedSince.clear();
   }
 
