@@ -12,7 +12,6 @@ import type { State } from '../../model/state/state.ts';
 import { sum } from '../../util/lists.ts';
 import { MINUTE_MS } from '../../util/units.ts';
 import { sortForRecovery } from '../placement/recovery-order.ts';
-import { unwrittenBytes } from '../space/claims.ts';
 import { formatRoughDuration, STOP_MS, type DurationEstimator } from './estimates.ts';
 import { estimateRecoveryTimes } from './queue.ts';
 
@@ -156,7 +155,7 @@ export function awaitedBytes(
     ...running.map((op) => [op.container, hasCopy(op) ? undefined : op.action?.takes?.needs] as const),
   ]);
   const awaited = [...expectedArrivals(running, state).keys()].map((name) => needs.get(name)?.[storage]);
-  return sum(awaited.map((need) => (need?.node === node ? unwrittenBytes(need, { node, used: null }) : 0)));
+  return sum(awaited.map((need) => (need?.node === node ? (need.uncompressed ?? need.bytes) : 0)));
 }
 
 /** Whether a planned move has kept its guest down for no longer than the operator was told. */

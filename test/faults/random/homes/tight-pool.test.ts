@@ -28,14 +28,17 @@ const LAYOUT: Layout = {
 };
 
 const TWO = [guest(101, 100), guest(102, 30)];
+const VMS = LAYOUT.guests.map((each): Guest => ({ ...each, kind: 'vm' }));
 
 for (const [isZfs, free, guests, hasBackup] of [
   [false, 120, LAYOUT.guests, false],
   [false, 170, TWO, true],
   [true, 120, LAYOUT.guests, false],
   [true, 190, TWO, true],
+  [true, 120, VMS, false],
+  [true, 190, VMS, true],
 ] as const)
-  test(`with ${free} GiB free on ${isZfs ? 'ZFS' : 'LVM-thin'}, all guests recover, and the first copy has ${hasBackup ? 'a' : 'no'} backup`, async (t) => {
+  test(`with ${free} GiB free on ${isZfs ? 'ZFS' : 'LVM-thin'}, all ${guests === VMS ? 'VMs' : 'containers'} recover, and the first copy has ${hasBackup ? 'a' : 'no'} backup`, async (t) => {
     const home = await Home.build(t, { ...LAYOUT, isZfs, guests });
     await home.init();
     await home.night();
@@ -59,7 +62,7 @@ test('on ZFS, a backup that has yet to write its archive counts against the next
   const home = await Home.build(t, { ...LAYOUT, isZfs: true, guests: [...TWO, guest(103, 31)] });
   await home.init();
   await home.night();
-  home.fillPool('pve2', 1 - 220 / POOL);
+  home.fillPool('pve2', 1 - 232 / POOL);
   home.stage.lab.storages.backupFaults.set(1_000_102, { writing: (worker) => worker.sleep(60_000) });
   await home.steps('kill pve1');
   for (let minute = 0; minute < 4; minute += 1) await home.poll();
