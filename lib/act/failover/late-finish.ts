@@ -12,7 +12,7 @@ import type { Copy } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { Operation } from '../../model/operation.ts';
-import { hasBegun } from '../../model/phase.ts';
+import { hasBegun, requestStart } from '../../model/phase.ts';
 import type { GuestState } from '../../model/state/state.ts';
 import { stepsOfWarnings } from '../../model/step-note.ts';
 import { joinAdvice } from '../../util/advice.ts';
@@ -32,9 +32,19 @@ export function unfinishedFailover(
   copy: Copy,
 ): Operation | undefined {
   const record = state.read().containers[name];
-  return record?.unfinished === copy.operation || isStartRepeated(record, copy)
-    ? operations.list().operations.find(({ id }) => id === copy.operation)
-    : undefined;
+  if (record?.unfinished !== copy.operation && !isStartRepeated(record, copy)) return undefined;
+  const failover = operations.list().operations.find(({ id }) => id === copy.operation);
+  return failover && withCopy(failover, copy);
+}
+
+/** The journal, with the copy that hooks and messages must name. A power cut may have taken its start from the file. */
+function withCopy(failover: Operation, { cluster, node, vmid, epoch, since }: Copy): Operation {
+  const { action, data } = failover;
+  if (data.live?.epoch === epoch) return failover;
+  const backupAt = data.backupAt ?? action?.backupAt ?? null;
+  const op = { ...failover, data: { ...data, target: { cluster, node }, backupAt } };
+  requestStart(op, { vmid, epoch, since });
+  return op;
 }
 
 /** Whether the copy's failover has ended because it did not start, and no start has succeeded since. */

@@ -60,10 +60,12 @@ async function endOnOutdatedJournal(
   const current = state.read().containers[guest.name]?.current;
   if (current?.operation !== op.id || current.epoch <= (back ?? live ?? from).epoch) return null;
   // The withdrawn start of a later attempt leaves no live copy in the journal either.
-  if (started.includes(current.vmid)) return null;
-  await state.update(({ containers: { [guest.name]: record } }) => {
-    if (record !== undefined) record.unfinished = op.id;
-  });
+  if ((back ?? live) === null && started.includes(current.vmid)) return null;
+  // A rollback, which has made the source current again, owes no final steps.
+  if (current.was === undefined)
+    await state.update(({ containers: { [guest.name]: record } }) => {
+      if (record !== undefined) record.unfinished = op.id;
+    });
   return cannotComplete(context, `its journal has lost the start of ${copyName(current)} in a power cut`);
 }
 

@@ -1,7 +1,7 @@
 /** A failover that ends before its copy serves runs its final steps once, when the copy first passes its checks. */
 
 import assert from 'node:assert/strict';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { KINDS, playHome, type Home, type StoryStep } from '../../support/harness/one-guest.ts';
@@ -123,4 +123,69 @@ test('an original that recovers after a rolled-back move gets no final steps', (
     'cron 3',
     'expect running web on pve1',
     ...finished(0),
+  ]));
+
+function copyFolder(from: string, to: string): StoryStep {
+  return (stage) => cpSync(join(stage.stateOf('a'), from), join(stage.stateOf('a'), to), { recursive: true });
+}
+
+const RESTORES = 'after /POST .nodes.pve2.lxc /: runner dies';
+const SAVE_JOURNAL = ['expect exit killed', copyFolder('operations', '../saved')];
+/** The state has the current copy, and the journal has lost its end, as after a power cut. */
+const LOSE_JOURNAL = ['expect exit killed', 'run check --count', copyFolder('../saved', 'operations')];
+
+test('a failover whose journal has lost the start of its second copy is completed for that copy', () =>
+  play({ failover: 'auto: true' }, [
+    'break web on pve2',
+    RESTORES,
+    'kill pve1',
+    'cron 3',
+    ...SAVE_JOURNAL,
+    'after /POST .nodes.pve3.lxc.2000101.status.start/: runner dies',
+    'cron',
+    ...LOSE_JOURNAL,
+    'cron',
+    'expect said /its journal has lost the start of CT 2000101/',
+    'expect said /after.sh after: pve1.101 → pve3.2000101/',
+    'cron 4',
+    'join',
+    ({ hooksRun }) => assert.equal(hooksRun.length, 1),
+    'expect running web on pve3',
+    'expect 1 mails of /web is up again, on pve3/',
+  ]));
+
+test('a move whose journal has lost its rollback runs no hook', () =>
+  play({}, [
+    'break web on pve2',
+    RESTORES,
+    'run failover web --planned --yes',
+    ...SAVE_JOURNAL,
+    'after /POST .nodes.pve1.lxc.101.status.start/: runner dies',
+    'cron',
+    'join',
+    ...LOSE_JOURNAL,
+    'cron',
+    'expect said /its journal has lost the start of CT 101/',
+    'cron 5',
+    'crash 101',
+    'cron 5',
+    'expect running web on pve1',
+    ({ hooksRun }) => assert.deepEqual(hooksRun, []),
+  ]));
+
+test('a failover is resumed after the start of its second copy was withdrawn', () =>
+  play({ failover: 'auto: true' }, [
+    'break web on pve2',
+    'after /POST .nodes.pve2.lxc.1000101.status.start/: runner dies',
+    'kill pve1',
+    'cron 3',
+    'run check --count',
+    'expect recorded web as 1000101 on pve2',
+    '1 times /PUT .nodes.pve3.lxc.2000101.config/ answers 403 no',
+    'after /DELETE .nodes.pve3.lxc.2000101/: runner dies',
+    'cron',
+    'expect exit killed',
+    'cron',
+    'expect said /resumed/',
+    'expect not said /journal has lost/',
   ]));
