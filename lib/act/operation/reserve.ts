@@ -45,8 +45,8 @@ interface BackupKind {
 
 export type Space = NonNullable<TaskRecord['space']>;
 
-/** `queued`: the part of the floor that queued restores need. */
-type Admission = Space & { readonly queued?: number };
+/** The parts of the floor that the `queued` restores and the `admitted` backups need. */
+type Admission = Space & { readonly queued?: number; readonly admitted?: number };
 
 export interface ArchiveWrite {
   readonly writer: Writer;
@@ -120,10 +120,9 @@ export async function readBackupSpace(
       );
   }
   const space = await readSpace(context, place, storages, writer);
-  const queued = sum(
-    sharingDisk(storages, place).map((id) => awaitedOn(context, { ...place, storage: id }, writer)),
-  );
-  const beside = queued === 0 ? {} : await admitBesideRestores(context, place, { ...space, queued });
+  const onDisk = sharingDisk(storages, place);
+  const queued = sum(onDisk.map((id) => awaitedOn(context, { ...place, storage: id }, writer)));
+  const beside = queued === 0 ? {} : await admitBesideRestores(context, place, { ...space, queued }, onDisk);
   return assertSpare(
     context,
     place,
@@ -134,27 +133,34 @@ export async function readBackupSpace(
 
 /**
  * Throws NoSpaceError unless the archive fits beside the queued restores, and the unfinished backups that were admitted
- * beside them. The stop level cannot count the restores, since they lower the same free space.
+ * beside them. The stop level cannot count the restores, since they lower the same free space. `onDisk`: the storages
+ * that share that space.
  */
 async function admitBesideRestores(
   context: OperationContext,
   place: BackupPlace,
   space: Space & { readonly queued: number },
+  onDisk: readonly string[],
 ): Promise<Pick<Space, 'expected'>> {
+  const { op, guest, operations } = context;
   const { last, dataBytes } = await knownSizes(context, place);
-  const expected = nextArchiveBytes(last === 0 ? undefined : last, dataBytes).likely;
-  const admitted = context.operations
-    .running()
-    .flatMap(({ id, steps }) => (id === context.op.id ? [] : steps))
-    .map(({ status, task }) =>
-      status === 'started' && task?.node === place.node ? (task.space?.expected ?? 0) : 0,
+  // If no archive is listed, a failover still knows the one that it has restored.
+  const expected = nextArchiveBytes(last === 0 ? (op.data.backupSize ?? undefined) : last, dataBytes).likely;
+  if (expected === 0)
+    throw new NoSpaceError(
+      `the size of the archive is unknown, and queued restores need the space of ${place.storage} on ${place.node}`,
+      { hint: advice`after the failovers, run ${proxwarden('backup', guest.name)}` },
     );
-  await assertSpare(
-    context,
-    place,
-    { ...space, floor: space.floor + space.queued + sum(admitted) },
-    expected,
+  const admitted = sum(
+    operations
+      .running()
+      .flatMap(({ id, steps }) => (id === op.id ? [] : steps))
+      .flatMap(({ status, task }) => (status === 'started' && task?.node === place.node ? task : []))
+      .filter(({ endedAt, storage }) => endedAt === undefined && onDisk.includes(storage ?? place.storage))
+      .map((task) => task.space?.expected ?? 0),
   );
+  const floor = space.floor + space.queued + admitted;
+  await assertSpare(context, place, { ...space, floor, admitted }, expected);
   return { expected };
 }
 
@@ -281,13 +287,14 @@ function awaitedOn({ operations, state }: GuestContext, place: NodeStorage, writ
 /** The storage or its pool, whichever has less to spare. */
 function tightest(
   place: NodeStorage,
-  { free, floor, pool, queued = 0 }: Admission,
+  { free, floor, pool, queued = 0, admitted = 0 }: Admission,
 ): { free: number; floor: number; where: NodeStorage; pool?: string } {
   const awaited = pool?.awaited ?? 0;
   const includes = (bytes: number): string =>
     `whose reserve includes ${formatSize(bytes)} for queued restores`;
   if (pool === undefined || pool.free - pool.floor - awaited > free - floor) {
-    const storage = queued === 0 ? place.storage : `${place.storage} (${includes(queued)})`;
+    const others = admitted === 0 ? '' : ` and ${formatSize(admitted)} for other backups`;
+    const storage = queued === 0 ? place.storage : `${place.storage} (${includes(queued)}${others})`;
     return { free, floor, where: { ...place, storage } };
   }
   const needed = awaited === 0 ? '' : `, ${includes(awaited)}`;

@@ -76,3 +76,27 @@ test('on ZFS, a backup that has yet to write its archive counts against the next
     text,
   );
 });
+
+for (const [free, isRefused] of [
+  [135, true],
+  [190, false],
+] as const)
+  test(`with ${free} GiB free on ZFS, a VM whose archives are unread is ${isRefused ? 'not ' : ''}backed up beside the restores`, async (t) => {
+    const home = await Home.build(t, { ...LAYOUT, isZfs: true, guests: VMS });
+    await home.init();
+    await home.night();
+    home.fillPool('pve2', 1 - free / POOL);
+    await home.steps('kill pve1');
+    for (let minute = 0; minute < 4; minute += 1) await home.poll();
+    await home.steps(
+      String.raw`after /POST .*1000102.status.start/: always /GET .*content\W+content=backup/ answers 500 timeout`,
+      'after /POST .*1000102.status.start/: in 4s: no faults',
+    );
+    const { text } = await home.type('failover --node pve1');
+    for (const { name } of VMS) assert.equal(home.running(name)?.node, 'pve2', text);
+    assert.equal(
+      /ct102: back up copy: warning: [^;]* queued restores/.test(text.replaceAll(/\s+/g, ' ')),
+      isRefused,
+      text,
+    );
+  });
