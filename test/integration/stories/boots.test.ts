@@ -298,3 +298,9 @@ story('a proxy that passes one check of a failed guest is no version of it', 'QD
   await house.obey('pve1');
   assert.deepEqual(house.where('db', 'media'), ['pve1/1000102', 'pve1/121']);
 });
+
+story('a guest with mode: off does not keep a booted node listing the backups', 'three', async (house) => {
+  house.home.editor.change('web', (entry) => entry.replace(/ {4}checks:/, '    mode: off\n$&'));
+  await house.step(2, ...POWER_CUT, 'kill pve3', 'revive pve1', 'revive pve2', 8);
+  await house.step('expect at most 100000 reads', 2, 'expect no reads of /storage.nas.content/');
+});
