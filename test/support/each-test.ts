@@ -1,5 +1,6 @@
 /** Hooks around every test. scripts/dev/test.ts loads this file before the test files of a process. */
 
+import { EventEmitter } from 'node:events';
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { afterEach, before, beforeEach } from 'node:test';
 import { assertFired } from './harness/armed.ts';
@@ -22,6 +23,10 @@ export let beginTests: () => void;
 const loaded = new Promise<void>((resolve) => (beginTests = resolve));
 before(() => loaded);
 
+// Under Node.js 20, tests that run at the same time listen to one signal of each hook, and it would warn of a leak.
+const { defaultMaxListeners } = EventEmitter;
+EventEmitter.defaultMaxListeners = 0;
+
 let counted = 0;
 beforeEach(() => {
   if (TIMES !== undefined && counted === 0) counted = cpuSeconds();
@@ -36,3 +41,5 @@ afterEach(({ name }) => {
   }
   assertFired();
 });
+
+EventEmitter.defaultMaxListeners = defaultMaxListeners;
