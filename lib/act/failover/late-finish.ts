@@ -8,6 +8,7 @@ import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { nodeKey } from '../../model/cluster/node-key.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
+import { archiveOf } from '../../model/cluster/volid.ts';
 import type { Copy } from '../../model/decision.ts';
 import { INTERNAL } from '../../model/internal.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
@@ -32,17 +33,24 @@ export function unfinishedFailover(
   copy: Copy,
 ): Operation | undefined {
   const record = state.read().containers[name];
+  // A source that its rollback has made current again names the failover too.
+  if (copy.was !== undefined) return undefined;
   if (record?.unfinished !== copy.operation && !isStartRepeated(record, copy)) return undefined;
   const failover = operations.list().operations.find(({ id }) => id === copy.operation);
   return failover && withCopy(failover, copy);
 }
 
-/** The journal, with the copy that hooks and messages must name. A power cut may have taken its start from the file. */
-function withCopy(failover: Operation, { cluster, node, vmid, epoch, since }: Copy): Operation {
+/**
+ * The journal, with the copy that hooks and messages must name. The file may name a later attempt, or may have lost the
+ * copy's restore and start in a power cut.
+ */
+function withCopy(failover: Operation, { cluster, node, vmid, epoch, since, source }: Copy): Operation {
   const { action, data } = failover;
-  if (data.live?.epoch === epoch) return failover;
-  const backupAt = data.backupAt ?? action?.backupAt ?? null;
-  const op = { ...failover, data: { ...data, target: { cluster, node }, backupAt } };
+  const chosen = data.volid ?? action?.volid ?? null;
+  // The time of another backup would understate the loss.
+  const isChosen = source === undefined || archiveOf(source) === archiveOf(chosen ?? '');
+  const backupAt = isChosen ? (data.backupAt ?? action?.backupAt ?? null) : null;
+  const op = { ...failover, data: { ...data, target: { cluster, node }, volid: source ?? chosen, backupAt } };
   requestStart(op, { vmid, epoch, since });
   return op;
 }
@@ -109,7 +117,7 @@ export async function completeLateFailovers(
   for (const guest of Object.values(context.inventory.guests)) {
     const { unfinished, verdict, current = null } = containers[guest.name] ?? {};
     if (unfinished === undefined || current === null || verdict?.kind !== 'healthy') continue;
-    if (guest.mode === 'off' || current.was !== undefined || isHeld(guest.name)) continue;
+    if (guest.mode === 'off' || isHeld(guest.name)) continue;
     // The hooks run only for a copy that its node shows to be the current one.
     if (!apiResponds(clusters[current.cluster], current.node)) continue;
     const failover = unfinishedFailover(context, guest.name, current);

@@ -61,11 +61,9 @@ async function endOnOutdatedJournal(
   if (current?.operation !== op.id || current.epoch <= (back ?? live ?? from).epoch) return null;
   // The withdrawn start of a later attempt leaves no live copy in the journal either.
   if ((back ?? live) === null && started.includes(current.vmid)) return null;
-  // A rollback, which has made the source current again, owes no final steps.
-  if (current.was === undefined)
-    await state.update(({ containers: { [guest.name]: record } }) => {
-      if (record !== undefined) record.unfinished = op.id;
-    });
+  await state.update(({ containers: { [guest.name]: record } }) => {
+    if (record !== undefined) record.unfinished = op.id;
+  });
   return cannotComplete(context, `its journal has lost the start of ${copyName(current)} in a power cut`);
 }
 

@@ -130,6 +130,7 @@ function copyFolder(from: string, to: string): StoryStep {
 }
 
 const RESTORES = 'after /POST .nodes.pve2.lxc /: runner dies';
+const STARTS = 'after /POST .nodes.pve2.lxc.1000101.status.start/: runner dies';
 const SAVE_JOURNAL = ['expect exit killed', copyFolder('operations', '../saved')];
 /** The state has the current copy, and the journal has lost its end, as after a power cut. */
 const LOSE_JOURNAL = ['expect exit killed', 'run check --count', copyFolder('../saved', 'operations')];
@@ -154,29 +155,30 @@ test('a failover whose journal has lost the start of its second copy is complete
     'expect 1 mails of /web is up again, on pve3/',
   ]));
 
-test('a move whose journal has lost its rollback runs no hook', () =>
-  play({}, [
-    'break web on pve2',
-    RESTORES,
-    'run failover web --planned --yes',
-    ...SAVE_JOURNAL,
-    'after /POST .nodes.pve1.lxc.101.status.start/: runner dies',
-    'cron',
-    'join',
-    ...LOSE_JOURNAL,
-    'cron',
-    'expect said /its journal has lost the start of CT 101/',
-    'cron 5',
-    'crash 101',
-    'cron 5',
-    'expect running web on pve1',
-    ({ hooksRun }) => assert.deepEqual(hooksRun, []),
-  ]));
+for (const [step, dies] of Object.entries({ restore: RESTORES, start: STARTS }))
+  test(`a move whose journal has lost all after its ${step}, and so its rollback, runs no hook`, () =>
+    play({}, [
+      'break web on pve2',
+      dies,
+      'run failover web --planned --yes',
+      ...SAVE_JOURNAL,
+      'after /POST .nodes.pve1.lxc.101.status.start/: runner dies',
+      'cron',
+      'join',
+      ...LOSE_JOURNAL,
+      'cron',
+      'expect said /its journal has lost the start of CT 101/',
+      'cron 5',
+      'crash 101',
+      'cron 5',
+      'expect running web on pve1',
+      ({ hooksRun }) => assert.deepEqual(hooksRun, []),
+    ]));
 
 test('a failover is resumed after the start of its second copy was withdrawn', () =>
   play({ failover: 'auto: true' }, [
     'break web on pve2',
-    'after /POST .nodes.pve2.lxc.1000101.status.start/: runner dies',
+    STARTS,
     'kill pve1',
     'cron 3',
     'run check --count',
@@ -188,4 +190,16 @@ test('a failover is resumed after the start of its second copy was withdrawn', (
     'cron',
     'expect said /resumed/',
     'expect not said /journal has lost/',
+  ]));
+
+test('the hook names the node of the copy that serves, although a later attempt has failed elsewhere', () =>
+  play({ failover: 'auto: true' }, [
+    'break web on pve2',
+    'each restore of 101 on pve3 fails with no device',
+    'kill pve1',
+    'cron 4',
+    'fix web',
+    'start 1000101 by hand',
+    'cron',
+    'expect said /after.sh after: pve1.101 → pve2.1000101/',
   ]));
