@@ -144,8 +144,10 @@ async function admitBesideRestores(
 ): Promise<Pick<Space, 'expected'>> {
   const { op, guest, operations } = context;
   const { last, dataBytes } = await knownSizes(context, place);
-  // If no archive is listed, a failover still knows the one that it has restored.
-  const expected = nextArchiveBytes(last === 0 ? (op.data.backupSize ?? undefined) : last, dataBytes).likely;
+  // Without a listed archive, a move still knows the one that it has restored, or what its restore writes.
+  const restored = Object.values(op.action?.takes?.needs ?? {}).map(({ bytes }) => bytes);
+  const archive = last === 0 ? (op.data.backupSize ?? undefined) : last;
+  const expected = nextArchiveBytes(archive, dataBytes === 0 ? sum(restored) : dataBytes).likely;
   if (expected === 0)
     throw new NoSpaceError(
       `the size of the archive is unknown, and queued restores need the space of ${place.storage} on ${place.node}`,
@@ -160,7 +162,7 @@ async function admitBesideRestores(
       .map((task) => task.space?.expected ?? 0),
   );
   const floor = space.floor + space.queued + admitted;
-  await assertSpare(context, place, { ...space, floor, admitted }, expected);
+  await assertSpare(context, place, { ...space, floor, admitted, expected }, expected);
   return { expected };
 }
 
@@ -200,7 +202,8 @@ export async function refuseBackup(
 ): Promise<SpaceRefusal> {
   const { op, runtime } = context;
   const { free, floor, where, pool } = tightest(place, space);
-  const { last, dataBytes, spare } = await knownSizes(context, place);
+  const { last: listed, dataBytes, spare } = await knownSizes(context, place);
+  const last = listed === 0 ? (space.expected ?? 0) : listed;
   const temporary = space.hasTemporaryFiles === true ? dataBytes : 0;
   const tried = Math.max(free - floor - temporary, 0);
   // If the last archive would have fitted, the guest has grown.
