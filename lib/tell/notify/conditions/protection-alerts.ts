@@ -17,7 +17,7 @@ import { getOwn } from '../../../util/lists.ts';
 import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../util/units.ts';
 import { riskOf } from '../facts/catalogue.ts';
 import { type Alert } from '../facts/notices.ts';
-import { isMoving } from '../facts/progress.ts';
+import { hasLostNode, isMoving } from '../facts/progress.ts';
 import { unverifiedAlert } from './unverified.ts';
 
 export function dailyCheckAlerts({ state }: RunResult, running: readonly Operation[], now: number): Alert[] {
@@ -28,12 +28,15 @@ export function dailyCheckAlerts({ state }: RunResult, running: readonly Operati
   const lacksSpareVote = Object.entries(state.needs).some(
     ([key, need]) => kindOf(key) === 'no-spare-vote' && sentOf(need) !== undefined,
   );
+  // The alarm about a failed node's guests has a step for that node, which no other may replace.
+  const isNodeInAlarm = Object.values(state.containers).some((record) => record.down && hasLostNode(record));
   return found.map(({ key, title, text, next, guests, awaitsNode, isUnknown }) => {
     const isBlocked = guests?.every((guest) => state.ahead?.ifNodeDies?.[guest] === 'blocked') === true;
     // The title of an obstacle says that the guests would not be failed over, and that of a silent node names it.
     const isObstacle = guests !== undefined && !key.includes(' ') && key !== 'unverified';
     const kind = isBlocked ? 'no-failover' : isObstacle ? 'obstacle' : 'ahead';
     const omitted = isObstacle || title === riskOf({ kind: 'ahead', obstacle: key }) ? [title] : undefined;
+    const isInOutage = isMoving({ state, running, now }) || (awaitsNode === true && isNodeInAlarm);
     const alert = {
       key: `ahead ${key}` as const,
       container: null,
@@ -44,8 +47,7 @@ export function dailyCheckAlerts({ state }: RunResult, running: readonly Operati
       // A missing node is one piece of news, however many guests have recovered since.
       parts: awaitsNode === true ? undefined : guests,
       // Risks can wait until the outage is over.
-      delayMs:
-        awaitsNode === true && lacksSpareVote ? Infinity : isMoving({ state, running, now }) ? HOUR_MS : 0,
+      delayMs: awaitsNode === true && lacksSpareVote ? Infinity : isInOutage ? HOUR_MS : 0,
       reminderMs: 7 * DAY_MS,
     };
     return isUnknown === true ? unverifiedAlert(alert, 'the last check was incomplete') : alert;
