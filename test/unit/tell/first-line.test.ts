@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FINDINGS } from '../../../lib/features/doctor/decide/facts.ts';
 import type { Event } from '../../../lib/model/events.ts';
+import { emptyGuestState } from '../../../lib/model/state/empty-state.ts';
 import { failedRunAlert } from '../../../lib/tell/notify/conditions/failed-run-alert.ts';
 import { dailyCheckAlerts } from '../../../lib/tell/notify/conditions/protection-alerts.ts';
 import { noticeOf } from '../../../lib/tell/notify/events/event-notices.ts';
@@ -13,7 +14,7 @@ import { reconcileAlerts } from '../../../lib/tell/notify/ledger/reconcile-alert
 import { isEventOpen } from '../../../lib/tell/notify/queue/bundling.ts';
 import { composeMessage } from '../../../lib/tell/notify/wording/compose.ts';
 import { InputError, StateError } from '../../../lib/util/errors.ts';
-import { DAY_MS, MINUTE_MS } from '../../../lib/util/units.ts';
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../lib/util/units.ts';
 import { world } from '../../support/decide/world.ts';
 
 const { now: NOW } = world();
@@ -199,6 +200,21 @@ test('the warning about missing nodes lasts until the last returns, and does not
   assert.deepEqual(delays(), [Infinity]);
   state.silent = {};
   assert.deepEqual(delays(), []);
+});
+
+test('the warning about a missing node waits while one of its guests is down, but not for a crashed guest', () => {
+  const { observation, state } = world();
+  const result = { observation, state, decisions: [], problems: [], outcomes: [], findings: [] };
+  const missing = { key: 'quorum', title: 'pve1 is down', text: '', awaitsNode: true } as const;
+  state.ahead = { at: NOW, found: [missing, { key: 'backup', title: 'no backup', text: '' }] };
+  const delays = (kind: 'silent' | 'stopped'): unknown[] => {
+    const verdict = { kind: 'unhealthy', reason: '' } as const;
+    const streak = { kind, since: NOW };
+    state.containers['web'] = { ...emptyGuestState(), down: true, failures: 3, verdict, streak };
+    return dailyCheckAlerts(result, [], NOW).map(({ delayMs }) => delayMs);
+  };
+  assert.deepEqual(delays('silent'), [HOUR_MS, 0]);
+  assert.deepEqual(delays('stopped'), [0, 0]);
 });
 
 test('the output of a hook gives a program no remedy', () => {
