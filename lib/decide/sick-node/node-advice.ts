@@ -15,7 +15,7 @@ import type { Assessment } from '../decision-input.ts';
 import { fail, gateCause, stopAt, stoppingGate, withCause } from '../gate.ts';
 import { silentAddresses } from '../health/futile-move.ts';
 import { backupFailureOf, sickNodeOf } from '../health/sick-node.ts';
-import { ifRebootTimesOut, startError } from '../in-place/in-place.ts';
+import { ifRebootTimesOut, startError, targetAdvice } from '../in-place/in-place.ts';
 import { restartCorosyncStep, isOutsideCluster } from '../nodes/disagreement.ts';
 import { whyLeftAlone } from './left-alone.ts';
 
@@ -48,7 +48,9 @@ export function withNodeAdvice(
   const advised = [
     ...byNode(isHung).flatMap((guests) => adviseHung(guests, situation)),
     ...byNode(isStranded).flatMap((guests) => adviseStranded(guests, situation)),
-    ...byNode((guest) => firstTryOf(guest) !== undefined).flatMap(adviseInPlace),
+    ...byNode((guest) => firstTryOf(guest) !== undefined).flatMap((guests) =>
+      adviseInPlace(guests, situation),
+    ),
     ...byNode(isFiltered).flatMap((guests) => adviseFiltered(guests, assessments, situation)),
     ...byNode(isInDoubt).flatMap((guests) => adviseInDoubt(guests, situation)),
   ];
@@ -104,7 +106,7 @@ function firstTryOf({ decision }: Waiting): 'start' | 'reboot' | undefined {
 }
 
 /** Nothing blames the node yet, but many guests would each get their own steps. */
-function adviseInPlace(guests: OfOneNode): Decision[] {
+function adviseInPlace(guests: OfOneNode, { observation }: Situation): Decision[] {
   if (guests.length <= MAX_SEPARATE_STEPS) return [];
   const commands = listedAdvice(
     guests.map((guest, index) =>
@@ -115,7 +117,9 @@ function adviseInPlace(guests: OfOneNode): Decision[] {
     ),
   );
   const rebooted = guests.flatMap((guest) => (firstTryOf(guest) === 'reboot' ? guest.current : []));
-  const steps = advice`run ${commands}${ifRebootTimesOut(rebooted)}; if that does not help, run ${failoverOf(guests)}`;
+  const [first, ...others] = guests.map((guest) => targetAdvice({ ...guest, observation }));
+  const move = (others.includes(null) ? null : first) ?? advice`run ${failoverOf(guests)}`;
+  const steps = advice`run ${commands}${ifRebootTimesOut(rebooted)}; if that does not help, ${move}`;
   return withGate(guests, (stuck) => ({ ...stuck, flip: steps }));
 }
 

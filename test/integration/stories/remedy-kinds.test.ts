@@ -69,3 +69,17 @@ test('the acceptance of an old backup is listed as a loss of data', () =>
       );
     },
   ]));
+
+test('no failover is advised while the only other node is offline', () =>
+  playHome({ world: { nodes: ['pve1', 'pve2'], qdevice: true } }, [
+    'cron 2',
+    'kill pve2',
+    'cron 4',
+    'crash 101',
+    'cron 7',
+    'expect mail /`pct start 101` on pve1; if that does not help, bring pve2 back online for a failover/',
+    'revive pve2',
+    'cron 4',
+    async (stage) =>
+      assert.equal((await statusOf(stage)).remedies.at(-1)?.command, 'proxwarden failover web'),
+  ]));
