@@ -82,6 +82,8 @@ const FINDINGS: Readonly<Record<string, Meaning>> = {
   'endpoint-moved': { holds: any('endpoints') },
   'node-unlisted': { holds: any('unlisted') },
   'address-shared': { holds: any('address') },
+  // The guest with the wrong address has no working service.
+  'drill-failed': { holds: any('address') },
   'endpoint-missing': exactly(any('endpoints')),
   'candidate-unknown': { holds: any('targets removed') },
   'privilege-missing': { holds: any('backup-storage targets') },
