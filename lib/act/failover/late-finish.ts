@@ -81,7 +81,9 @@ export async function recordLateMove(
     const node = action.sourceAlive ? null : nodeKey(action.from);
     Object.assign(s, countFailover(s, Infinity, { at, container: op.container, node, now }));
   });
-  return data.backupAt === null ? [] : [`the changes since ${formatMoment(data.backupAt, now)} are missing`];
+  if (data.backupAt !== null) return [`the changes since ${formatMoment(data.backupAt, now)} are missing`];
+  // The journal may have lost the backup's time. One that the failover has created itself lacks nothing.
+  return action?.volid == null ? [] : [`the changes since the backup ${data.volid} are missing`];
 }
 
 /**
