@@ -117,8 +117,8 @@ function adviseInPlace(guests: OfOneNode, { observation }: Situation): Decision[
     ),
   );
   const rebooted = guests.flatMap((guest) => (firstTryOf(guest) === 'reboot' ? guest.current : []));
-  const [first, ...others] = guests.map((guest) => targetAdvice({ ...guest, observation }));
-  const move = (others.includes(null) ? null : first) ?? advice`run ${failoverOf(guests)}`;
+  const obstacles = new Set(guests.map((guest) => targetAdvice({ ...guest, observation })));
+  const move = obstacles.has(null) ? advice`run ${failoverOf(guests)}` : [...obstacles].join(', and ');
   const steps = advice`run ${commands}${ifRebootTimesOut(rebooted)}; if that does not help, ${move}`;
   return withGate(guests, (stuck) => ({ ...stuck, flip: steps }));
 }

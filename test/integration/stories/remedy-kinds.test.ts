@@ -83,3 +83,28 @@ test('no failover is advised while the only other node is offline', () =>
     async (stage) =>
       assert.equal((await statusOf(stage)).remedies.at(-1)?.command, 'proxwarden failover web'),
   ]));
+
+test('a failover is advised if only the home node is online, although the inventory does not list it', () =>
+  playHome({}, [
+    'cron 2',
+    'run failover web --planned --yes',
+    'kill pve3',
+    'cron 4',
+    'crash 1000101',
+    'cron 7',
+    'expect mail /if that does not help, run `proxwarden failover web`/',
+    'run failover web --yes',
+    'expect running web on pve1',
+  ]));
+
+test('a node that has left the cluster is not to be brought back', () =>
+  playHome({ world: { nodes: ['pve1', 'pve2'], qdevice: true } }, [
+    'cron 2',
+    'kill pve2',
+    'cron 2',
+    'pvecm delnode pve2',
+    'crash 101',
+    'cron 7',
+    'expect 1 mails of /pct start 101/',
+    'expect 0 mails of /back online for a failover/',
+  ]));

@@ -28,7 +28,7 @@ export function dailyCheckAlerts({ state }: RunResult, running: readonly Operati
   const lacksSpareVote = Object.entries(state.needs).some(
     ([key, need]) => kindOf(key) === 'no-spare-vote' && sentOf(need) !== undefined,
   );
-  // The alarm about a failed node's guests has a step for that node, which no other may replace.
+  // The alarm about a failed node's guests has a step for that node, which the owner needs time to take.
   const isNodeInAlarm = Object.values(state.containers).some((record) => record.down && hasLostNode(record));
   return found.map(({ key, title, text, next, guests, awaitsNode, isUnknown }) => {
     const isBlocked = guests?.every((guest) => state.ahead?.ifNodeDies?.[guest] === 'blocked') === true;
