@@ -85,15 +85,22 @@ export async function repeatFailedReads<T>(
       const now = runtime.clock.now();
       if (targetSeenAt === null || target === undefined || (await nodeResponds(context, target)))
         targetSeenAt = now;
-      if (now - targetSeenAt >= SILENT_TARGET_MS) throw error;
       // If the clock is set back, the wait still ends.
-      if (Math.abs(now - (failedAt ?? now)) >= REPEAT_LIMIT_MS)
-        throw slowClusterError(error.reason, REPEAT_LIMIT_MS, [op.container]);
+      const isOver = Math.abs(now - (failedAt ?? now)) >= REPEAT_LIMIT_MS;
+      if (now - targetSeenAt >= SILENT_TARGET_MS && (isOver || !silencesAllTargets(error, op.action)))
+        throw error;
+      if (isOver) throw slowClusterError(error.reason, REPEAT_LIMIT_MS, [op.container]);
       const first = { container: op.container, obstacle: error.reason, limitMs: REPEAT_LIMIT_MS };
       await waitToRepeat(context, failedAt === null ? first : null);
       failedAt ??= now;
     }
   }
+}
+
+/** Whether no endpoint of the failover's only cluster responds, so that no other target could be tried. */
+function silencesAllTargets(error: unknown, { from, target, alternatives }: FailoverAction): boolean {
+  const isOneCluster = [target, ...alternatives].every(({ cluster }) => cluster === from.cluster);
+  return error instanceof NoQuorumError && error.isUnanswered && isOneCluster;
 }
 
 async function repeatBriefly<T>(
