@@ -83,13 +83,18 @@ export async function repeatFailedReads<T>(
       }
       if (mayVoid()) await watch.assertStands(request);
       const now = runtime.clock.now();
-      if (targetSeenAt === null || target === undefined || (await nodeResponds(context, target)))
+      const isClusterSilent = target !== undefined && silencesAllTargets(error, context, op.action);
+      if (
+        targetSeenAt === null ||
+        target === undefined ||
+        isClusterSilent ||
+        (await nodeResponds(context, target))
+      )
         targetSeenAt = now;
-      // If the clock is set back, the wait still ends.
-      const isOver = Math.abs(now - (failedAt ?? now)) >= REPEAT_LIMIT_MS;
-      if (now - targetSeenAt >= SILENT_TARGET_MS && (isOver || !silencesAllTargets(error, op.action)))
-        throw error;
-      if (isOver) throw slowClusterError(error.reason, REPEAT_LIMIT_MS, [op.container]);
+      if (now - targetSeenAt >= SILENT_TARGET_MS) throw error;
+      // If the clock is set back, the wait still ends. Without its cluster, the failover then waits for a later run.
+      if (Math.abs(now - (failedAt ?? now)) >= REPEAT_LIMIT_MS)
+        throw isClusterSilent ? error : slowClusterError(error.reason, REPEAT_LIMIT_MS, [op.container]);
       const first = { container: op.container, obstacle: error.reason, limitMs: REPEAT_LIMIT_MS };
       await waitToRepeat(context, failedAt === null ? first : null);
       failedAt ??= now;
@@ -97,9 +102,13 @@ export async function repeatFailedReads<T>(
   }
 }
 
-/** Whether no endpoint of the failover's only cluster responds, so that no other target could be tried. */
-function silencesAllTargets(error: unknown, { from, target, alternatives }: FailoverAction): boolean {
-  const isOneCluster = [target, ...alternatives].every(({ cluster }) => cluster === from.cluster);
+/** Whether no endpoint of the guest's only cluster responds, so that no other target could be tried. */
+function silencesAllTargets(
+  error: unknown,
+  { guest }: OperationContext,
+  { from, target }: FailoverAction,
+): boolean {
+  const isOneCluster = [target, ...guest.nodes].every(({ cluster }) => cluster === from.cluster);
   return error instanceof NoQuorumError && error.isUnanswered && isOneCluster;
 }
 

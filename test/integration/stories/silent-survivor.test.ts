@@ -29,3 +29,15 @@ test('after half an hour the command ends, and the next one recovers the guest',
     FAILOVER,
     'expect running web on pve2',
   ));
+
+test('a target that responds a little later than the rest of its cluster keeps its copy', () =>
+  playHome({}, [
+    'cron 2',
+    'kill pve1',
+    'cron 4',
+    ...['hang pve2', 'hang pve3', 'in 5m: unhang pve3', 'in 345s: unhang pve2'].map(
+      (step) => `after /POST .nodes.pve2.lxc /: ${step}`,
+    ),
+    FAILOVER,
+    'expect running web on pve2',
+  ]));
