@@ -150,12 +150,14 @@ async function completeAfterPoll(
   const verifiedAt = record.streak?.since ?? context.runtime.clock.now();
   const repairs = failover.action === null ? [] : repairSteps(failover.action, copy);
   const label = copy.vmid === failover.action?.from.vmid ? undefined : guestLabel(copy);
+  // The all-clear derives the loss from the backup's time, if that is known.
+  const notes = failover.data.backupAt === null ? [...loss, ...warnings] : warnings;
   reportServiceUp(
     { ...own, op: { ...failover, data: { ...failover.data, verifiedAt } } },
     {
       text,
       followUp: joinAdvice([...stepsOfWarnings(own.op.steps), ...repairs], '; ') || undefined,
-      [INTERNAL]: { copy: label, notes: warnings },
+      [INTERNAL]: { copy: label, notes },
     },
   );
   endManualOperation(own, 'done', text);
