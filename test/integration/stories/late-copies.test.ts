@@ -1,7 +1,7 @@
 /** A failover that ends before its copy serves runs its final steps once, when the copy first passes its checks. */
 
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { KINDS, playHome, type Home, type StoryStep } from '../../support/harness/one-guest.ts';
@@ -153,6 +153,31 @@ test('a failover whose journal has lost the start of its second copy is complete
     ({ hooksRun }) => assert.equal(hooksRun.length, 1),
     'expect running web on pve3',
     'expect 1 mails of /web is up again, on pve3/',
+  ]));
+
+/** As if the lost part of the journal had replaced its backup with the one that was restored. */
+const CHOOSE_OTHER_BACKUP: StoryStep = (stage) => {
+  const folder = join(stage.stateOf('a'), 'operations');
+  for (const name of readdirSync(folder).filter((each) => each.endsWith('.json'))) {
+    const text = readFileSync(join(folder, name), 'utf8');
+    writeFileSync(join(folder, name), text.replaceAll(/(vzdump-lxc-101-[\d_]+-)08/g, '$111'));
+  }
+};
+
+test('the all-clear names the restored backup, and not the time of another one in the journal', () =>
+  play({}, [
+    RESTORES,
+    'kill pve1',
+    'cron 3',
+    ...SAVE_JOURNAL,
+    STARTS,
+    'cron',
+    ...LOSE_JOURNAL,
+    CHOOSE_OTHER_BACKUP,
+    'cron 4',
+    'join',
+    'expect 1 mails of /changes since the backup nas:.*-08_00_00.* are missing/',
+    'expect 0 mails of /changes since 08:00/',
   ]));
 
 for (const [step, dies] of Object.entries({ restore: RESTORES, start: STARTS }))
