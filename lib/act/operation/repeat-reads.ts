@@ -70,13 +70,7 @@ export async function repeatFailedReads<T>(
     } catch (error) {
       rethrowUnlessStepFailed(error, signal);
       if (error instanceof RequestEndedError || error instanceof StoppedForSpaceError) throw error;
-      const isUnanswered =
-        error instanceof NoQuorumError
-          ? error.isUnanswered
-          : isInconclusiveRead(error) && error.status === 500;
-      // A start that lacks its proof has its own wait, which alerts and outlasts this request.
-      const isIncomplete = error instanceof MissingEvidenceError ? watch.isSlow : watch.isIncomplete;
-      if (!isIncomplete && !isUnanswered) {
+      if (!isDueToReads(error, watch)) {
         throw error instanceof BlockedError && mayVoid()
           ? await causeOfRefusal(watch, request, error)
           : error;
@@ -100,6 +94,14 @@ export async function repeatFailedReads<T>(
       failedAt ??= now;
     }
   }
+}
+
+/** Whether a slow or failed read may have caused the error. */
+function isDueToReads(error: unknown, watch: ReadWatch<OperationContext>): boolean {
+  const isUnanswered =
+    error instanceof NoQuorumError ? error.isUnanswered : isInconclusiveRead(error) && error.status === 500;
+  // A start that lacks its proof has its own wait, which alerts and outlasts this request.
+  return isUnanswered || (error instanceof MissingEvidenceError ? watch.isSlow : watch.isIncomplete);
 }
 
 /** Whether no endpoint of the guest's only cluster responds, so that no other target could be tried. */
