@@ -118,21 +118,22 @@ function isAboutFailedNode(need: Need | undefined): boolean {
 /** Makes the way back the step of a guest's required action. Without runs, the guest may have none yet. */
 export function withWaysBack(
   needs: readonly RequiredAction[],
-  { containers }: State,
+  { containers, needs: alerts }: State,
   ways: Iterable<readonly [guest: string, advice: Advice]>,
   { only, now }: { readonly only: ReadonlySet<string> | undefined; readonly now: number },
 ): RequiredAction[] {
   const selected = [...ways].filter(([name]) => only?.has(name) ?? true);
   const own = selected.map(([container, next]): RequiredAction => {
-    const { current, verdict } = containers[container] ?? {};
+    const { current, verdict, error } = containers[container] ?? {};
     const need = needs.find((each) => each.container === container);
-    const text = verdict?.reason ?? '';
+    // The text of an error state may end with the step of the failed operation, which the way back replaces too.
+    const failure = isAboutFailedNode(alerts[`container ${container}`]) ? undefined : error?.reason;
     return {
       since: current?.since ?? now,
       container,
       title: `${container} requires action`,
-      text,
       ...need,
+      text: failure ?? need?.text ?? verdict?.reason ?? '',
       next,
     };
   });
