@@ -9,6 +9,7 @@ import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { parseOnbootNote } from '../../model/copies/onboot-note.ts';
 import type { Copy } from '../../model/decision.ts';
+import { mayRestart } from '../../model/inventory/consent.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import { guestStep, onNode } from '../../model/steps/steps.ts';
 import type { PveApi } from '../../pve/api.ts';
@@ -17,7 +18,7 @@ import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { removeGuard } from './ha-guard.ts';
-import { restoreOnbootByApi } from './restore-onboot.ts';
+import { restoreOnbootByApi, startUnguarded } from './restore-onboot.ts';
 
 /**
  * An HA guard that an operation could not remove from the current copy, whose node has recovered. Starting a guarded
@@ -56,10 +57,14 @@ export function leftoverBlockFinding(
       [
         {
           name: 'remove guard',
-          run: async (c) => {
+          run: async (c, r) => {
             const api = await quorateApi(c, at.cluster);
             const isRemoved = await removeGuard(c, api, at);
             if (!isCurrent) await reportMissedStart(c, api, at);
+            // An automatic restart has an operation of its own, whose waits do not hold up the run.
+            const needsStart = isCurrent && !mayRestart(guest.failover);
+            const started = needsStart ? await startUnguarded(c, r, api, at) : null;
+            if (started !== null) return `${isRemoved ? 'removed' : 'no autostart block'}; ${started}`;
             return isRemoved ? 'removed' : { note: 'no autostart block', result: 'skipped' };
           },
         },

@@ -41,3 +41,23 @@ test('a target that responds a little later than the rest of its cluster keeps i
     FAILOVER,
     'expect running web on pve2',
   ]));
+
+for (const [kind, onboot] of [
+  ['lxc', '1'],
+  ['qemu', '1'],
+  ['qemu', '0'],
+] as const)
+  test(`an original (${kind}) that returns while its copy's node hangs obeys its onboot=${onboot}`, () =>
+    playHome({ kind, config: { onboot }, world: { nodes: ['pve1', 'pve2'], qdevice: true } }, [
+      'cron 2',
+      'kill pve1',
+      'cron 4',
+      ...['hang pve2', 'in 4m: revive pve1', 'in 8m: unhang pve2'].map(
+        (step) => `after /POST .nodes.pve2.${kind} /: ${step}`,
+      ),
+      FAILOVER,
+      'cron 6',
+      onboot === '1' ? 'expect running web on pve1' : 'expect nothing runs of web',
+      // The run that deletes the unfinished copy has seen it before.
+      'expect 0 mails of /destroy/',
+    ]));
