@@ -3,6 +3,7 @@
 import { type Copies } from '../../decide/copies/find-copies.ts';
 import { findGuard, type GuardParts } from '../../decide/copies/ha-guard.ts';
 import { copyName } from '../../decide/copies/names.ts';
+import { unusedSinceBoot } from '../../decide/health/after-boot.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
@@ -11,14 +12,18 @@ import { parseOnbootNote } from '../../model/copies/onboot-note.ts';
 import type { Copy } from '../../model/decision.ts';
 import { mayRestart } from '../../model/inventory/consent.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
+import type { StepRecord } from '../../model/operation.ts';
+import type { GuestState } from '../../model/state/state.ts';
 import { guestStep, onNode } from '../../model/steps/steps.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { advice } from '../../util/advice.ts';
+import { messageOf, rethrowUnlessStepFailed } from '../../util/errors.ts';
 import { reconcileAction, TIDYING } from '../operation/reconcile-operation.ts';
 import { quorateApi, type OperationContext } from '../operation/steps.ts';
 import type { ReconcileFinding } from './finding.ts';
 import { removeGuard } from './ha-guard.ts';
-import { restoreOnbootByApi, startUnguarded } from './restore-onboot.ts';
+import { restoreOnbootByApi } from './restore-onboot.ts';
+import { startCurrentCopy } from './source.ts';
 
 /**
  * An HA guard that an operation could not remove from the current copy, whose node has recovered. Starting a guarded
@@ -29,10 +34,19 @@ export function leftoverGuardFinding(
   guest: ProtectedGuest,
   { current, pending, problems }: Copies,
   observation: Observation,
+  record: GuestState | undefined,
 ): ReconcileFinding | null {
   // While another copy is being restored, the host that restores it may rely on the guard.
   if (current === null || pending.length > 0 || problems.length > 0) return null;
-  return leftoverBlockFinding(guest, current, observation, { isCurrent: true });
+  // An automatic restart has an operation of its own, whose waits do not hold up the run.
+  const needsStart = !mayRestart(guest.failover) && hasMissedBoot(current, record, observation);
+  return leftoverBlockFinding(guest, current, observation, { isCurrent: true, needsStart });
+}
+
+/** Whether the guest has onboot=1, but has been neither started nor stopped since its node booted. */
+function hasMissedBoot(copy: Copy, record: GuestState | undefined, observation: Observation): boolean {
+  const isOnboot = detailOfCopy(observation, copy)?.onboot === true;
+  return isOnboot && record !== undefined && unusedSinceBoot(copy, record, observation) !== null;
 }
 
 /** The autostart block of a guest that must not have one. It is the current copy, or no copy at all. */
@@ -40,7 +54,7 @@ export function leftoverBlockFinding(
   guest: ProtectedGuest,
   at: Copy,
   observation: Observation,
-  { isCurrent }: { readonly isCurrent: boolean },
+  { isCurrent, needsStart = false }: { readonly isCurrent: boolean; readonly needsStart?: boolean },
 ): ReconcileFinding | null {
   const role = isCurrent ? 'the current copy' : `not a copy of ${guest.name}`;
   const view = observation.clusters[at.cluster];
@@ -48,12 +62,15 @@ export function leftoverBlockFinding(
   if (!apiResponds(view, at.node)) return null;
   if (guard === null) return leftoverOnbootFinding(guest, at, observation, { role, isCurrent });
   const key = copyName(at, guest.cluster);
+  // A group or rule without its entry prevents no start.
+  const isKeptStopped = needsStart && guard.entry !== null;
+  const andStart = isKeptStopped ? ', and start the guest' : '';
   return {
     container: guest.name,
-    text: `${key} is ${role} but has an autostart block (${guardText(guard)}) from an earlier operation; planned action: remove the block`,
+    text: `${key} is ${role} but has an autostart block (${guardText(guard)}) from an earlier operation; planned action: remove the block${andStart}`,
     act: reconcileAction(
       guest,
-      `remove the autostart block of ${key}`,
+      `remove the autostart block of ${key}${andStart}`,
       [
         {
           name: 'remove guard',
@@ -61,10 +78,7 @@ export function leftoverBlockFinding(
             const api = await quorateApi(c, at.cluster);
             const isRemoved = await removeGuard(c, api, at);
             if (!isCurrent) await reportMissedStart(c, api, at);
-            // An automatic restart has an operation of its own, whose waits do not hold up the run.
-            const needsStart = isCurrent && !mayRestart(guest.failover);
-            const started = needsStart ? await startUnguarded(c, r, api, at) : null;
-            if (started !== null) return `${isRemoved ? 'removed' : 'no autostart block'}; ${started}`;
+            if (isKeptStopped && isRemoved) return `removed; ${await startOnce(c, r, api, at)}`;
             return isRemoved ? 'removed' : { note: 'no autostart block', result: 'skipped' };
           },
         },
@@ -72,6 +86,21 @@ export function leftoverBlockFinding(
       TIDYING,
     ),
   };
+}
+
+/** No later run repeats a start that fails, since the block is gone. The guest's own alert then has the step. */
+async function startOnce(
+  context: OperationContext,
+  record: StepRecord,
+  api: PveApi,
+  copy: Copy,
+): Promise<string> {
+  try {
+    return await startCurrentCopy(context, record, api, { copy, ranHere: false });
+  } catch (error) {
+    rethrowUnlessStepFailed(error, context.signal);
+    return `${guestLabel(copy)} was not started (${messageOf(error)})`;
+  }
 }
 
 /** Like `leftoverBlockFinding`, for an onboot that was cleared through a root shell and never restored. */

@@ -105,7 +105,7 @@ export async function restoreOnbootByApi(
 /**
  * Starts an original that its guard has kept stopped since its node booted; null if there is none to start. Idempotent.
  */
-export async function startUnguarded(
+async function startUnguarded(
   context: OperationContext,
   record: StepRecord,
   api: PveApi,

@@ -1,7 +1,8 @@
 /** A confirmed failover whose only target stops responding has no other node to try, so its command keeps waiting. */
 
 import { test } from 'node:test';
-import { playHome } from '../../support/harness/one-guest.ts';
+import type { GuestKind } from '../../../lib/model/cluster/guest-kind.ts';
+import { KINDS, playHome } from '../../support/harness/one-guest.ts';
 
 const FAILOVER = 'run failover --node pve1 --confirm-off pve1 --yes';
 
@@ -42,22 +43,54 @@ test('a target that responds a little later than the rest of its cluster keeps i
     'expect running web on pve2',
   ]));
 
-for (const [kind, onboot] of [
-  ['lxc', '1'],
-  ['qemu', '1'],
-  ['qemu', '0'],
-] as const)
-  test(`an original (${kind}) that returns while its copy's node hangs obeys its onboot=${onboot}`, () =>
-    playHome({ kind, config: { onboot }, world: { nodes: ['pve1', 'pve2'], qdevice: true } }, [
-      'cron 2',
-      'kill pve1',
-      'cron 4',
-      ...['hang pve2', 'in 4m: revive pve1', 'in 8m: unhang pve2'].map(
-        (step) => `after /POST .nodes.pve2.${kind} /: ${step}`,
-      ),
-      FAILOVER,
-      'cron 6',
-      onboot === '1' ? 'expect running web on pve1' : 'expect nothing runs of web',
-      // The run that deletes the unfinished copy has seen it before.
-      'expect 0 mails of /destroy/',
-    ]));
+/** The original's node returns while that of its copy hangs, so the rollback must leave the autostart block. */
+function playReturn(kind: GuestKind, onboot: string, ...steps: string[]): Promise<void> {
+  return playHome({ kind, config: { onboot }, world: { nodes: ['pve1', 'pve2'], qdevice: true } }, [
+    'cron 2',
+    'kill pve1',
+    'cron 4',
+    ...['hang pve2', 'in 4m: revive pve1', 'in 8m: unhang pve2'].map(
+      (step) => `after /POST .nodes.pve2.${kind} /: ${step}`,
+    ),
+    FAILOVER,
+    ...steps,
+  ]);
+}
+
+for (const kind of KINDS)
+  test(`an original (${kind}) that a leftover autostart block has kept stopped starts without a command`, () =>
+    playReturn(
+      kind,
+      '1',
+      'cron 8',
+      'expect running web on pve1',
+      // The runs that delete the unfinished copy and start the original have seen them before that.
+      'expect 0 mails of /(pct|qm) (destroy|start)/',
+    ));
+
+test('an original with onboot=0 stays stopped when its leftover block is removed', () =>
+  playReturn('qemu', '0', 'cron 8', 'expect nothing runs of web'));
+
+test('an original that its owner has stopped since the boot stays stopped when its leftover block is removed', () =>
+  playReturn(
+    'qemu',
+    '1',
+    'run pause',
+    'wait 10m',
+    'start 101 by hand',
+    'wait 1m',
+    'stop 101 by hand',
+    'run unpause',
+    'cron 4',
+    'expect nothing runs of web',
+  ));
+
+test('if the start after the removal of a leftover block fails, the alert has the step', () =>
+  playReturn(
+    'qemu',
+    '1',
+    'each start of 101 on pve1 fails with startup failed',
+    'cron 10',
+    'expect nothing runs of web',
+    'expect mail /qm start 101/',
+  ));
