@@ -1,6 +1,6 @@
 /** Finds autostart blocks on guests that must not have one. */
 
-import { type Copies } from '../../decide/copies/find-copies.ts';
+import { wasStarted, type Copies } from '../../decide/copies/find-copies.ts';
 import { findGuard, type GuardParts } from '../../decide/copies/ha-guard.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { unusedSinceBoot } from '../../decide/health/after-boot.ts';
@@ -14,6 +14,7 @@ import { mayRestart } from '../../model/inventory/consent.ts';
 import type { ProtectedGuest } from '../../model/inventory/inventory.ts';
 import type { StepRecord } from '../../model/operation.ts';
 import type { GuestState } from '../../model/state/state.ts';
+import { warning, type StepNote } from '../../model/step-note.ts';
 import { guestStep, onNode } from '../../model/steps/steps.ts';
 import type { PveApi } from '../../pve/api.ts';
 import { advice } from '../../util/advice.ts';
@@ -28,18 +29,20 @@ import { startCurrentCopy } from './source.ts';
 /**
  * An HA guard that an operation could not remove from the current copy, whose node has recovered. Starting a guarded
  * guest would put it under the HA manager's control (docs/dev/proxmox.md, “Autostart block”), and
- * without a start it would stay stopped.
+ * without a start it would stay stopped. `contenders`: the unfinished copies that may still take over.
  */
 export function leftoverGuardFinding(
   guest: ProtectedGuest,
   { current, pending, problems }: Copies,
   observation: Observation,
-  record: GuestState | undefined,
+  { record, contenders }: { readonly record: GuestState | undefined; readonly contenders: readonly Copy[] },
 ): ReconcileFinding | null {
   // While another copy is being restored, the host that restores it may rely on the guard.
-  if (current === null || pending.length > 0 || problems.length > 0) return null;
+  if (current === null || contenders.length > 0 || problems.length > 0) return null;
+  const hasNewestData = !pending.some((copy) => wasStarted(copy, observation));
   // An automatic restart has an operation of its own, whose waits do not hold up the run.
-  const needsStart = !mayRestart(guest.failover) && hasMissedBoot(current, record, observation);
+  const needsStart =
+    !mayRestart(guest.failover) && hasNewestData && hasMissedBoot(current, record, observation);
   return leftoverBlockFinding(guest, current, observation, { isCurrent: true, needsStart });
 }
 
@@ -70,7 +73,7 @@ export function leftoverBlockFinding(
     text: `${key} is ${role} but has an autostart block (${guardText(guard)}) from an earlier operation; planned action: remove the block${andStart}`,
     act: reconcileAction(
       guest,
-      `remove the autostart block of ${key}${andStart}`,
+      `remove the autostart block of ${key}`,
       [
         {
           name: 'remove guard',
@@ -78,7 +81,7 @@ export function leftoverBlockFinding(
             const api = await quorateApi(c, at.cluster);
             const isRemoved = await removeGuard(c, api, at);
             if (!isCurrent) await reportMissedStart(c, api, at);
-            if (isKeptStopped && isRemoved) return `removed; ${await startOnce(c, r, api, at)}`;
+            if (isKeptStopped && isRemoved) return startOnce(c, r, api, at);
             return isRemoved ? 'removed' : { note: 'no autostart block', result: 'skipped' };
           },
         },
@@ -94,12 +97,12 @@ async function startOnce(
   record: StepRecord,
   api: PveApi,
   copy: Copy,
-): Promise<string> {
+): Promise<StepNote> {
   try {
-    return await startCurrentCopy(context, record, api, { copy, ranHere: false });
+    return `removed; ${await startCurrentCopy(context, record, api, { copy, ranHere: false })}`;
   } catch (error) {
     rethrowUnlessStepFailed(error, context.signal);
-    return `${guestLabel(copy)} was not started (${messageOf(error)})`;
+    return warning(`removed, but ${guestLabel(copy)} was not started (${messageOf(error)})`);
   }
 }
 

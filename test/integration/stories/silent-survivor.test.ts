@@ -94,3 +94,23 @@ test('if the start after the removal of a leftover block fails, the alert has th
     'expect nothing runs of web',
     'expect mail /qm start 101/',
   ));
+
+test('an original stays stopped when its leftover block is removed, if its owner has used the unfinished copy', () =>
+  playHome({}, [
+    'cron 2',
+    'kill pve1',
+    'cron 4',
+    'always /DELETE .cluster.ha.resources/ answers 500 got timeout',
+    'after /POST .nodes.pve2.lxc /: in 2s: revive pve1',
+    'after /POST .nodes.pve2.lxc /: in 2s: hang pve2',
+    FAILOVER,
+    'no faults',
+    'unhang pve2',
+    'wait 2m',
+    'start 1000101 by hand',
+    'wait 1m',
+    'stop 1000101 by hand',
+    'cron 4',
+    'expect nothing runs of web',
+    'expect mail /proxwarden adopt web 1000101/',
+  ]));
