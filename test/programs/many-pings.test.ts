@@ -1,11 +1,20 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { probeAll } from '../../lib/observe/checks/probe-pool.ts';
 import { systemClock } from '../../lib/util/clock.ts';
-import { eventually, isWritten, lives, pathWith, probe, script } from '../support/observe/probe-helpers.ts';
+import {
+  eventually,
+  HANG_MS,
+  isWritten,
+  lives,
+  pathWith,
+  probe,
+  script,
+} from '../support/observe/probe-helpers.ts';
 
 const skip = !existsSync('/usr/bin/ping') && 'ping is not installed';
 
@@ -23,6 +32,29 @@ test(
     });
     const failed = [...results.values()].flat().filter(({ ok }) => !ok);
     assert.deepEqual([results.size, failed], [500, []]);
+  },
+);
+
+test(
+  'each ping starts in its own turn of the event loop, so that the replies of earlier ones are read in time',
+  { skip },
+  async (t) => {
+    let turn = 0;
+    const count = () => {
+      turn += 1;
+      counter = setImmediate(count);
+    };
+    let counter = setImmediate(count);
+    t.after(() => clearImmediate(counter));
+    const turnsWithStart = new Set<number>();
+    const onStart = () => void turnsWithStart.add(turn);
+    subscribe('child_process', onStart);
+    t.after(() => void unsubscribe('child_process', onStart));
+    const runtime = systemRuntime({ PATH: pathWith(t, 'ping') });
+    const spec = { kind: 'ping', host: '127.0.0.1', label: 'ping', timeoutMs: HANG_MS, attempts: 1 } as const;
+    const results = await Promise.all([spec, spec, spec].map((each) => runtime.probe(each, undefined)));
+    assert.ok(results.every(({ ok }) => ok));
+    assert.equal(turnsWithStart.size, 3);
   },
 );
 
