@@ -3,18 +3,13 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { systemRuntime } from '../../lib/cli/system-runtime.ts';
 import { probeAll } from '../../lib/observe/checks/probe-pool.ts';
+import { runProbe } from '../../lib/observe/checks/probe.ts';
+import { execFile } from '../../lib/system/exec.ts';
 import { systemClock } from '../../lib/util/clock.ts';
-import {
-  eventually,
-  HANG_MS,
-  isWritten,
-  lives,
-  pathWith,
-  probe,
-  script,
-} from '../support/observe/probe-helpers.ts';
+import { eventually, isWritten, lives, pathWith, probe, script } from '../support/observe/probe-helpers.ts';
 
 const skip = !existsSync('/usr/bin/ping') && 'ping is not installed';
 
@@ -35,28 +30,28 @@ test(
   },
 );
 
-test(
-  'each ping starts in its own turn of the event loop, so that the replies of earlier ones are read in time',
-  { skip },
-  async (t) => {
-    let turn = 0;
-    const count = () => {
-      turn += 1;
-      counter = setImmediate(count);
-    };
-    let counter = setImmediate(count);
-    t.after(() => clearImmediate(counter));
-    const turnsWithStart = new Set<number>();
-    const onStart = () => void turnsWithStart.add(turn);
-    subscribe('child_process', onStart);
-    t.after(() => void unsubscribe('child_process', onStart));
-    const runtime = systemRuntime({ PATH: pathWith(t, 'ping') });
-    const spec = { kind: 'ping', host: '127.0.0.1', label: 'ping', timeoutMs: HANG_MS, attempts: 1 } as const;
-    const results = await Promise.all([spec, spec, spec].map((each) => runtime.probe(each, undefined)));
-    assert.ok(results.every(({ ok }) => ok));
-    assert.equal(turnsWithStart.size, 3);
-  },
-);
+test('the time that the starts of other pings take does not count toward a timeout', async (t) => {
+  const { dir } = script(t, 'ping', 'exec /bin/sleep 60');
+  // Each start takes a second, and a wait ends two turns of the event loop later.
+  let now = 0;
+  const onStart = () => void (now += 1000);
+  subscribe('child_process', onStart);
+  t.after(() => void unsubscribe('child_process', onStart));
+  const deadlines: number[] = [];
+  const clock = {
+    now: () => now,
+    async sleep(ms: number, signal?: AbortSignal) {
+      const due = now + ms;
+      await setImmediate();
+      await setImmediate();
+      signal?.throwIfAborted();
+      deadlines.push(due);
+    },
+  };
+  const spec = { kind: 'ping', host: '127.0.0.1', label: 'ping', timeoutMs: 3_000, attempts: 1 } as const;
+  await Promise.all([spec, spec, spec].map((each) => runProbe(each, { clock, exec: execFile, path: dir })));
+  assert.deepEqual(deadlines, [6_000, 6_000, 6_000]);
+});
 
 test('500 pings without a reply all count as silence, and leave no process', async (t) => {
   // This ping sends nothing. Its time is up as soon as it has started.
