@@ -2,10 +2,12 @@
 
 import { wasStarted, type Copies } from '../../decide/copies/find-copies.ts';
 import { findGuard, type GuardParts } from '../../decide/copies/ha-guard.ts';
+import { isHalfRestored } from '../../decide/copies/half-restored.ts';
 import { copyName } from '../../decide/copies/names.ts';
 import { unusedSinceBoot } from '../../decide/health/after-boot.ts';
 import { guestLabel } from '../../model/cluster/guest-kind.ts';
 import { detailOfCopy } from '../../model/cluster/guest-lookup.ts';
+import { isUnread } from '../../model/cluster/last-task.ts';
 import { apiResponds } from '../../model/cluster/node-online.ts';
 import type { Observation } from '../../model/cluster/observation.ts';
 import { parseOnbootNote } from '../../model/copies/onboot-note.ts';
@@ -39,11 +41,20 @@ export function leftoverGuardFinding(
 ): ReconcileFinding | null {
   // While another copy is being restored, the host that restores it may rely on the guard.
   if (current === null || contenders.length > 0 || problems.length > 0) return null;
-  const hasNewestData = !pending.some((copy) => wasStarted(copy, observation));
+  // An unfinished copy that has been used may have newer data, so the block stays until the owner has chosen.
+  if (pending.some((copy) => wasStarted(copy, observation))) return null;
   // An automatic restart has an operation of its own, whose waits do not hold up the run.
-  const needsStart =
-    !mayRestart(guest.failover) && hasNewestData && hasMissedBoot(current, record, observation);
+  const needsStart = !mayRestart(guest.failover) && hasMissedBoot(current, record, observation);
+  if (needsStart && pending.some((copy) => isUseUnread(copy, observation))) return null;
   return leftoverBlockFinding(guest, current, observation, { isCurrent: true, needsStart });
+}
+
+/** Whether the node of a complete copy responds, but has not reported whether the copy has been used. */
+function isUseUnread(copy: Copy, observation: Observation): boolean {
+  const detail = detailOfCopy(observation, copy);
+  if (detail === undefined || isHalfRestored(detail)) return false;
+  const responds = apiResponds(observation.clusters[copy.cluster], copy.node);
+  return responds && (detail.status === null || isUnread(detail.lastTask));
 }
 
 /** Whether the guest has onboot=1, but has been neither started nor stopped since its node booted. */

@@ -95,8 +95,9 @@ test('if the start after the removal of a leftover block fails, the alert has th
     'expect mail /qm start 101/',
   ));
 
-test('an original stays stopped when its leftover block is removed, if its owner has used the unfinished copy', () =>
-  playHome({}, [
+/** The rollback leaves the block and a copy that it has not started. The owner uses that copy between two runs. */
+function playUsedCopy(...steps: string[]): Promise<void> {
+  return playHome({}, [
     'cron 2',
     'kill pve1',
     'cron 4',
@@ -110,7 +111,29 @@ test('an original stays stopped when its leftover block is removed, if its owner
     'start 1000101 by hand',
     'wait 1m',
     'stop 1000101 by hand',
+    ...steps,
+  ]);
+}
+
+test('a leftover block keeps the original stopped beside a used copy, until the owner deletes that', () =>
+  playUsedCopy(
     'cron 4',
-    'expect nothing runs of web',
     'expect mail /proxwarden adopt web 1000101/',
-  ]));
+    'kill pve1',
+    'revive pve1',
+    'wait 2m',
+    'expect nothing runs of web',
+    'destroy 1000101 by hand',
+    'cron 3',
+    'expect running web on pve1',
+  ));
+
+test('a leftover block stays while the task log of the unfinished copy is unreadable', () =>
+  playUsedCopy(
+    'always /GET .nodes.pve2.tasks/ answers 500 got timeout',
+    'cron 3',
+    'kill pve1',
+    'revive pve1',
+    'wait 2m',
+    'expect nothing runs of web',
+  ));
